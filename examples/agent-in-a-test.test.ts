@@ -1,9 +1,10 @@
-// An agent of its own for each test. Run it with:  node --import tsx --test examples/agent-in-a-test.test.ts
+// Starts a separate agent for each test. Run: node --import tsx --test
+// examples/agent-in-a-test.test.ts
 import assert from "node:assert/strict";
 import { it } from "node:test";
 import { type Client, startAgent } from "kvorum";
 
-/** What is under test: a counter that several programs share. */
+/** The code under test: increments a counter that is shared between processes. */
 async function increment(client: Client, key: string): Promise<number> {
   for (;;) {
     const { value: pair } = await client.kv.get(key);
@@ -12,7 +13,7 @@ async function increment(client: Client, key: string): Promise<number> {
   }
 }
 
-it("counts every increment, also when they come at once", async () => {
+it("counts every increment when they run concurrently", async () => {
   await using agent = await startAgent();
   const client = agent.client();
   const results = await Promise.all([1, 2, 3, 4, 5].map(() => increment(client, "visits")));

@@ -1,5 +1,6 @@
-// Several processes, one of which leads:  leader-election.ts NAME
-// Start it a few times, then end the leader: another one takes over.
+// Elects a leader among several processes. Usage: leader-election.ts NAME
+//
+// Start a few instances, then stop the leader to see another one take over.
 import { Client, clientOptionsOf } from "kvorum";
 
 const [name = `process ${process.pid}`] = process.argv.slice(2);
@@ -19,7 +20,7 @@ while (!stop.signal.aborted) {
   }
 }
 
-/** Does the leader's work until it is told to stop: by then another process may lead. */
+/** Does the leader's work until the signal aborts. By then another process may be the leader. */
 function lead(until: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const work = setInterval(() => console.log(`${name} works`), 1_000);

@@ -1,4 +1,5 @@
-// A web server that registers itself with a check, and shows which instances pass theirs:  register-service.ts PORT
+// A web server that registers itself with a health check and prints the number of healthy
+// instances. Usage: register-service.ts PORT
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -1,4 +1,4 @@
-// Follows a key:  watch-key.ts KEY
+// Watches a key and prints each change. Usage: watch-key.ts KEY
 import { Client, clientOptionsOf } from "kvorum";
 
 const [key = "config/limit"] = process.argv.slice(2);

@@ -9,7 +9,7 @@
 import { existsSync, writeFileSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { parseArgs } from "node:util";
-import { PROGRAM, peer } from "../test/support/programs.ts";
+import { PROGRAM, findPeerProgram } from "../test/support/programs.ts";
 import { benchAgents } from "./bench/agents.ts";
 import type { Bench } from "./bench/contestants.ts";
 import { benchCosts } from "./bench/costs.ts";
@@ -71,7 +71,7 @@ const { values: options } = parseArgs({
   },
 });
 
-const peerProgram = programOf(options.peer, peer("usr/bin/consul"));
+const peerProgram = programOf(options.peer, findPeerProgram("usr/bin/consul"));
 const programs = [options.program, ...(peerProgram === undefined ? [] : [peerProgram])];
 const contestants = programs.map((program, at) => ({ at, name: at === 0 && program === PROGRAM ? "kvorum" : (program.split("/").at(-1) ?? program), program }));
 const chosen = options.only?.split(",") ?? Object.keys(SECTIONS);

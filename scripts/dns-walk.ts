@@ -1,6 +1,6 @@
 import { parseArgs } from "node:util";
 import dnsPacket from "dns-packet";
-import { PROGRAM, peer } from "../test/support/programs.ts";
+import { PROGRAM, findPeerProgram } from "../test/support/programs.ts";
 import { DnsAgent } from "../test/unit/api/dns/recording.ts";
 import { reply, TestRecursor } from "../test/unit/api/dns/support.ts";
 import { catalogOf } from "./dns-walk/catalog.ts";
@@ -28,7 +28,7 @@ if (values.help) console.log(USAGE);
 else process.exitCode = await main();
 
 async function main(): Promise<number> {
-  const consul = peer("usr/bin/consul");
+  const consul = findPeerProgram("usr/bin/consul");
   if (consul === undefined) {
     console.error("There is no Consul 1.8.7 here; scripts/peers installs it");
     return 2;

@@ -3,7 +3,7 @@
 // Each parser gets so many seconds (60). A failure is printed with its seed and the shortest input that fails too; with `--only` and that seed it comes first.
 // What has to hold for each parser is in test/fuzz/.
 import { parseArgs } from "node:util";
-import { checkSamples, fuzz, shownInput } from "../test/fuzz/fuzz.ts";
+import { checkSamples, fuzz, formatInput } from "../test/fuzz/fuzz.ts";
 import { TARGETS } from "../test/fuzz/targets.ts";
 
 const { values: options } = parseArgs({ options: { seconds: { type: "string", default: "60" }, only: { type: "string" }, seed: { type: "string" } } });
@@ -33,7 +33,7 @@ for (const target of TARGETS.filter(({ name }) => names.includes(name))) {
   }
   failures++;
   console.log(
-    `${target.name}: FAILED with --only ${target.name} --seed ${found.seed}\n  input: ${shownInput(found.input)}\n  ${found.fault.replaceAll("\n", "\n  ")}`,
+    `${target.name}: FAILED with --only ${target.name} --seed ${found.seed}\n  input: ${formatInput(found.input)}\n  ${found.failure.replaceAll("\n", "\n  ")}`,
   );
 }
 process.exit(failures === 0 ? 0 : 1);

@@ -1,5 +1,5 @@
 import { parseArgs } from "node:util";
-import { messageOf } from "../src/lib/util/errors.ts";
+import { getErrorMessage } from "../src/lib/util/errors.ts";
 import { replayCommand, runSeed, type SeedRun, serversFor, WORLD_KINDS, type WorldKind } from "../test/sim/run-seed.ts";
 
 const USAGE = `npm run sim -- [--seeds N] [--first S] [--servers K] [--world ${WORLD_KINDS.join("|")}] [--storm-ms MS] [--trace] [--keep-going]
@@ -44,7 +44,7 @@ async function runAll(): Promise<number> {
         if (count === 1) console.log(result);
       } catch (error) {
         totals.failed++;
-        console.error(`seed ${seed} (${world}) FAILED ${messageOf(error)}\n  replay: ${replayCommand(run)}`);
+        console.error(`seed ${seed} (${world}) FAILED ${getErrorMessage(error)}\n  replay: ${replayCommand(run)}`);
         if (!values["keep-going"]) return totals.failed;
       }
     }

@@ -1,9 +1,9 @@
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 import { freeLoopback } from "../test/support/addresses.ts";
-import type { Answer } from "../test/support/api.ts";
-import { scratchFolder } from "../test/support/processes.ts";
-import { PROGRAM, peer } from "../test/support/programs.ts";
+import type { ApiResponse } from "../test/support/api.ts";
+import { createTempDirectory } from "../test/support/processes.ts";
+import { PROGRAM, findPeerProgram } from "../test/support/programs.ts";
 import { ServerProcess } from "../test/support/server-process.ts";
 import { until } from "../test/support/until.ts";
 import { neighbourSteps } from "./walk/neighbours.ts";
@@ -39,8 +39,8 @@ class Side {
     this.server = server;
   }
 
-  async ask({ method, path, body }: Step): Promise<Answer> {
-    const answer = await this.server.api.ask(
+  async ask({ method, path, body }: Step): Promise<ApiResponse> {
+    const answer = await this.server.api.request(
       method,
       path.replace("SESSION", this.session),
       body === undefined ? {} : { body: body.replace("SESSION", this.session) },
@@ -64,7 +64,7 @@ if (values.help) console.log(USAGE);
 else process.exitCode = await main();
 
 async function main(): Promise<number> {
-  const consul = peer("usr/bin/consul");
+  const consul = findPeerProgram("usr/bin/consul");
   if (consul === undefined) {
     console.error("There is no Consul 1.8.7 here; scripts/peers installs it");
     return 2;
@@ -115,12 +115,12 @@ function plainDetails(text: string): string {
 
 async function started(program: string): Promise<Side> {
   const address = `${await freeLoopback()}.1`;
-  const folder = join(scratchFolder("walk"), "n");
+  const folder = join(createTempDirectory("walk"), "n");
   const config = { bootstrap: true, performance: { raft_multiplier: 1 } };
   const server = new ServerProcess({ program, name: "n", address, folder, config });
   server.start();
   await until("the server is in its own catalog", async () => {
-    const { body } = await server.api.ask("GET", "/v1/health/service/consul?passing");
+    const { body } = await server.api.request("GET", "/v1/health/service/consul?passing");
     return body.includes('"wan"');
   });
   return new Side(server);

@@ -20,20 +20,23 @@ export type { WatchRequest } from "./daemon/embed/watch.ts";
 export { type ErrorCode, KvorumError } from "./lib/util/errors.ts";
 export type { JsonValue } from "./lib/util/json.ts";
 
-// The server's code is read with the first agent: programs that only want a client start sooner.
+// Server code is imported lazily, so that programs that only need a client start faster.
 
 /**
- * Starts an agent inside this program; a development agent on free ports when nothing is said. It takes no signals and prints nothing. Rejects with a
- * `KvorumError` (`config`, `disk`, `corrupt`, or `unavailable` for an address in use) and leaves nothing running then.
+ * Starts an agent in the current process, by default a development agent on free ports. It installs
+ * no signal handlers and prints nothing. On failure, it cleans up and rejects with a `KvorumError`
+ * (`config`, `disk`, `corrupt`, or `unavailable` if an address is in use).
  *
- *     await using agent = await startAgent();
- *     await agent.client().kv.put("greeting", "hello");
+ * Example: `await using agent = await startAgent();`
  */
 export async function startAgent(options: AgentOptions = {}): Promise<Agent> {
   return (await import("./daemon/embed/agent.ts")).startAgent(options);
 }
 
-/** Reads a configuration for `startAgent` and checks it. Rejects with a `KvorumError` of code `config` that names source and setting. */
+/**
+ * Loads and validates a configuration for `startAgent`. Rejects with a `KvorumError` with code
+ * `config` that names the source and setting.
+ */
 export async function loadConfig(request: ConfigRequest = {}): Promise<AgentConfig> {
   return (await import("./daemon/embed/config.ts")).loadConfig(request);
 }

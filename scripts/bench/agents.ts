@@ -1,5 +1,5 @@
 import { freeLoopback } from "../../test/support/addresses.ts";
-import { removeFolder, scratchFolder } from "../../test/support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../test/support/processes.ts";
 import { ServerProcess } from "../../test/support/server-process.ts";
 import { sleep, until } from "../../test/support/until.ts";
 import { alternate, type Bench, type Standing, withClusters } from "./contestants.ts";
@@ -25,7 +25,7 @@ async function life(bench: Bench, { at, program, leader }: Standing): Promise<vo
   const note = (name: string, unit: string, value: number): void => {
     bench.figures.add(at, name, unit, unit === "a second" ? "more" : "less", value);
   };
-  const folder = scratchFolder("agents");
+  const folder = createTempDirectory("agents");
   const agent = new ServerProcess({
     program,
     name: NAME,
@@ -35,7 +35,7 @@ async function life(bench: Bench, { at, program, leader }: Standing): Promise<vo
   });
   try {
     agent.start();
-    await agent.answers();
+    await agent.waitForHttp();
     await until("the catalog knows it", async () => (await inCatalog(server)) >= 0, 30_000);
     await sleep(4_000); // its first sync, which waits by chance up to three seconds for its turn, is over
     const empty = agent.process.memory();
@@ -53,14 +53,14 @@ async function life(bench: Bench, { at, program, leader }: Standing): Promise<vo
     note(`agent with ${SERVICES} services and ${SERVICES * CHECKS} checks stopped`, "ms", performance.now() - begun);
   } finally {
     await agent.kill();
-    removeFolder(folder);
-    await server.api.ask("PUT", `/v1/agent/force-leave/${NAME}?prune`);
+    removeDirectory(folder);
+    await server.api.request("PUT", `/v1/agent/force-leave/${NAME}?prune`);
     await remove(server);
   }
 }
 
 async function remove(server: ServerProcess): Promise<void> {
-  await server.api.ask("PUT", "/v1/catalog/deregister", { body: JSON.stringify({ Node: NAME }) });
+  await server.api.request("PUT", "/v1/catalog/deregister", { body: JSON.stringify({ Node: NAME }) });
 }
 
 /** Services of the agent that the catalog has; below 0 when it does not have the node. */
@@ -78,7 +78,7 @@ async function all(count: number, atOnce: number, work: (at: number) => Promise<
 }
 
 async function put(agent: ServerProcess, path: string, body?: string): Promise<void> {
-  const answer = await agent.api.ask("PUT", path, { timeoutMs: 60_000, ...(body === undefined ? {} : { body }) });
+  const answer = await agent.api.request("PUT", path, { timeoutMs: 60_000, ...(body === undefined ? {} : { body }) });
   if (answer.status !== 200) throw new Error(`${path}: ${answer.status} ${answer.body.toString()}`);
 }
 
@@ -100,11 +100,11 @@ async function registered(agent: ServerProcess, server: ServerProcess): Promise<
 /** Each check turns to a warning; a second, until the catalog has the last one. */
 async function reported(agent: ServerProcess, server: ServerProcess): Promise<{ readonly perSecond: number; readonly processorMs: number }> {
   const begun = performance.now();
-  const used = agent.process.processorMs();
+  const used = agent.process.cpuTimeMs();
   await all(REPORTS, REGISTRARS, (at) => put(agent, `/v1/agent/check/warn/c-${at % SERVICES}-${Math.floor(at / SERVICES)}?note=n`));
   const warned = async (): Promise<boolean> => ((await server.api.json("GET", "/v1/health/state/warning")) as readonly unknown[]).length === REPORTS;
   await until("the catalog has all", warned, 120_000, 100);
-  return { perSecond: REPORTS / ((performance.now() - begun) / 1000), processorMs: ((agent.process.processorMs() - used) / REPORTS) * 1000 };
+  return { perSecond: REPORTS / ((performance.now() - begun) / 1000), processorMs: ((agent.process.cpuTimeMs() - used) / REPORTS) * 1000 };
 }
 
 async function restarted(agent: ServerProcess): Promise<number> {

@@ -65,7 +65,7 @@ async function measure(
 
 /** What the servers have used together. */
 export function processorMs(servers: readonly ServerProcess[]): number {
-  return servers.reduce((sum, server) => sum + server.process.processorMs(), 0);
+  return servers.reduce((sum, server) => sum + server.process.cpuTimeMs(), 0);
 }
 
 async function register(leader: ServerProcess, at: number): Promise<void> {
@@ -86,6 +86,6 @@ async function register(leader: ServerProcess, at: number): Promise<void> {
       },
     ],
   };
-  const { status, body: answer } = await leader.api.ask("PUT", "/v1/catalog/register", { body: JSON.stringify(body) });
+  const { status, body: answer } = await leader.api.request("PUT", "/v1/catalog/register", { body: JSON.stringify(body) });
   if (status !== 200) throw new Error(`Registration: ${status} ${answer.toString()}`);
 }

@@ -90,7 +90,7 @@ async function watchedService(server: ServerProcess): Promise<void> {
 }
 
 async function put(server: ServerProcess, body: string): Promise<void> {
-  const answer = await server.api.ask("PUT", "/v1/catalog/register", { body });
+  const answer = await server.api.request("PUT", "/v1/catalog/register", { body });
   if (answer.status !== 200) throw new Error(`catalog/register: ${answer.status} ${answer.body.toString()}`);
 }
 
@@ -98,7 +98,7 @@ async function put(server: ServerProcess, body: string): Promise<void> {
 async function flip({ leader, cluster }: Standing, round: number): Promise<number> {
   const server = await leader();
   const path = "/v1/health/service/watched";
-  const index = (await server.api.ask("GET", path)).headers["x-consul-index"];
+  const index = (await server.api.request("GET", path)).headers["x-consul-index"];
   const { lastMs } = await spread({
     watchers: WATCHERS,
     watch: (onAnswer) => waiters(server, WATCHERS, `${path}?index=${index}&wait=10m`, onAnswer),

@@ -92,7 +92,7 @@ async function fill({ api }: ServerProcess): Promise<void> {
           },
         };
       });
-      const { status, body } = await api.ask("PUT", "/v1/txn", { body: JSON.stringify(operations) });
+      const { status, body } = await api.request("PUT", "/v1/txn", { body: JSON.stringify(operations) });
       if (status !== 200) throw new Error(`Transaction: ${status} ${body.toString()}`);
     }
   };
@@ -115,7 +115,7 @@ async function overUdp(server: ServerProcess, questions: readonly Buffer[], seco
     if (answered === before) for (const socket of sockets) for (let n = 0; n < AT_A_TIME; n++) socket.send(next(), PORT, server.address);
     before = answered;
   }, LOST_MS);
-  const processor = server.process.processorMs();
+  const processor = server.process.cpuTimeMs();
   const began = performance.now();
   for (const socket of sockets) {
     socket.on("message", () => {
@@ -125,7 +125,7 @@ async function overUdp(server: ServerProcess, questions: readonly Buffer[], seco
     for (let n = 0; n < AT_A_TIME; n++) socket.send(next(), PORT, server.address);
   }
   await new Promise((resolve) => setTimeout(resolve, seconds * 1000));
-  const result = rateOf(answered, performance.now() - began, server.process.processorMs() - processor);
+  const result = rateOf(answered, performance.now() - began, server.process.cpuTimeMs() - processor);
   clearInterval(lost);
   await Promise.all(sockets.map((socket) => new Promise<void>((resolve) => socket.close(() => resolve()))));
   return result;
@@ -136,7 +136,7 @@ async function overTcp(server: ServerProcess, question: Buffer, seconds: number)
   frame.writeUInt16BE(question.length);
   question.copy(frame, 2);
   let answered = 0;
-  const processor = server.process.processorMs();
+  const processor = server.process.cpuTimeMs();
   const began = performance.now();
   const connections = Array.from({ length: TCP_CONNECTIONS }, () => {
     const socket = net.connect({ host: server.address, port: PORT, noDelay: true });
@@ -153,7 +153,7 @@ async function overTcp(server: ServerProcess, question: Buffer, seconds: number)
     return socket;
   });
   await new Promise((resolve) => setTimeout(resolve, seconds * 1000));
-  const result = rateOf(answered, performance.now() - began, server.process.processorMs() - processor);
+  const result = rateOf(answered, performance.now() - began, server.process.cpuTimeMs() - processor);
   for (const socket of connections) socket.destroy();
   return result;
 }

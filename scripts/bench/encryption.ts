@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Cluster } from "../../test/support/cluster.ts";
-import { removeFolder, scratchFolder } from "../../test/support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../test/support/processes.ts";
 import { PROGRAM } from "../../test/support/programs.ts";
 import type { Bench } from "./contestants.ts";
 import { measureOverhead } from "./overhead.ts";
@@ -12,7 +12,7 @@ const CONFIG = { log_level: "err", limits: { http_max_conns_per_client: 1000 } }
 /** What an encrypted data directory costs a write: two lone servers of ours in turn, one with `data_key_file` and one without. */
 export async function benchEncryption(bench: Bench): Promise<void> {
   const program = bench.contestants[0]?.program ?? PROGRAM;
-  const folder = scratchFolder("encryption");
+  const folder = createTempDirectory("encryption");
   const keyFile = join(folder, "key");
   writeFileSync(keyFile, randomBytes(32).toString("base64"));
   try {
@@ -28,6 +28,6 @@ export async function benchEncryption(bench: Bench): Promise<void> {
       }
     }
   } finally {
-    removeFolder(folder);
+    removeDirectory(folder);
   }
 }

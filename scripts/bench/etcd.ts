@@ -3,7 +3,7 @@ import { connect } from "node:http2";
 import { join } from "node:path";
 import { freeLoopback } from "../../test/support/addresses.ts";
 import { Api } from "../../test/support/api.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../test/support/processes.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../test/support/processes.ts";
 import { until } from "../../test/support/until.ts";
 import { requestBytes } from "./raw-connection.ts";
 import { onEach } from "./watchers.ts";
@@ -27,7 +27,7 @@ export class Etcd implements AsyncDisposable {
   }
 
   static async form(program: string): Promise<Etcd> {
-    const folder = scratchFolder("etcd");
+    const folder = createTempDirectory("etcd");
     const loopback = await freeLoopback();
     const hosts = Array.from({ length: SERVERS }, (_, at) => `${loopback}.${at + 1}`);
     const members = hosts.map((host, at) => `e${at}=http://${host}:8300`).join();
@@ -43,7 +43,7 @@ export class Etcd implements AsyncDisposable {
   }
 
   used(): number {
-    return this.#servers.reduce((sum, { process }) => sum + process.processorMs(), 0);
+    return this.#servers.reduce((sum, { process }) => sum + process.cpuTimeMs(), 0);
   }
 
   memory(): number {
@@ -68,7 +68,7 @@ export class Etcd implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all(this.#servers.map(({ process }) => process.kill()));
-    removeFolder(this.#folder);
+    removeDirectory(this.#folder);
   }
 }
 

@@ -12,7 +12,7 @@ export async function benchFailover(bench: Bench): Promise<void> {
 }
 
 async function failover({ cluster }: Standing): Promise<number> {
-  await cluster.allVote();
+  await cluster.waitForVoters();
   await sleep(1_500); // everybody has heard from the leader for a while, as in ordinary life
   const leader = await cluster.leader();
   const others = cluster.servers.filter((server) => server !== leader);
@@ -21,14 +21,14 @@ async function failover({ cluster }: Standing): Promise<number> {
   const doneAt = await Promise.any(others.map(firstWrite));
   await leader.kill();
   leader.start();
-  await leader.answers(30_000);
+  await leader.waitForHttp(30_000);
   return doneAt - killedAt;
 }
 
 /** Writes at this server again and again until one is acknowledged; gives the time of that. */
 export async function firstWrite(server: ServerProcess): Promise<number> {
   for (let tries = 0; tries < 10_000; tries++) {
-    const answer = await server.api.ask("PUT", "/v1/kv/failover", { body: `${tries} ${performance.now()}`, timeoutMs: 15_000 }).catch(() => undefined);
+    const answer = await server.api.request("PUT", "/v1/kv/failover", { body: `${tries} ${performance.now()}`, timeoutMs: 15_000 }).catch(() => undefined);
     if (answer?.status === 200) return performance.now();
     await sleep(5);
   }

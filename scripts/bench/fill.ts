@@ -29,7 +29,7 @@ export async function fill(
       const body = JSON.stringify(
         Array.from({ length: count }, (_, at) => ({ KV: { Verb: "set", Key: keyName(folder, first + at), Value: valueFor(first + at) } })),
       );
-      const answer = await server.api.askLeader("PUT", "/v1/txn", { body, timeoutMs: 120_000 });
+      const answer = await server.api.requestWithRetry("PUT", "/v1/txn", { body, timeoutMs: 120_000 });
       if (answer.status !== 200) throw new Error(`Transaction: ${answer.status} ${answer.body.toString()}`);
     }
   };

@@ -1,5 +1,5 @@
 import { freeLoopback } from "../../test/support/addresses.ts";
-import { removeFolder, scratchFolder } from "../../test/support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../test/support/processes.ts";
 import { ServerProcess } from "../../test/support/server-process.ts";
 import { sleep, until } from "../../test/support/until.ts";
 import { alternate, type Bench, type Standing, withClusters } from "./contestants.ts";
@@ -11,7 +11,7 @@ const PATH = "/v1/health/service/flipping";
 
 /** A check that flips at its agent, whose service five hundred watch there: what agent and server use for each of them, and how soon the last one knows. */
 export async function benchFlips(bench: Bench): Promise<void> {
-  const folder = scratchFolder("flips");
+  const folder = createTempDirectory("flips");
   const agents: ServerProcess[] = [];
   try {
     await withClusters(bench, { servers: 1 }, async (standings) => {
@@ -27,7 +27,7 @@ export async function benchFlips(bench: Bench): Promise<void> {
     });
   } finally {
     for (const agent of agents) await agent.kill();
-    removeFolder(folder);
+    removeDirectory(folder);
   }
 }
 
@@ -36,9 +36,9 @@ async function agentOf({ program, leader }: Standing, folder: string): Promise<S
   const config = { server: false, retry_join: [server.address], log_level: "err", limits: { http_max_conns_per_client: 2_000 } };
   const agent = new ServerProcess({ program, name: "flips", address: `${await freeLoopback()}.1`, folder, config });
   agent.start();
-  await agent.answers();
+  await agent.waitForHttp();
   await until("the catalog knows it", async () => ((await server.api.json("GET", "/v1/catalog/nodes")) as readonly unknown[]).length === 2, 30_000);
-  const { status } = await agent.api.ask("PUT", "/v1/agent/service/register", {
+  const { status } = await agent.api.request("PUT", "/v1/agent/service/register", {
     body: JSON.stringify({ Name: "flipping", Port: 80, Check: { CheckID: "flipping", TTL: "10m", Status: "passing" } }),
   });
   if (status !== 200) throw new Error(`Registration: ${status}`);
@@ -47,11 +47,11 @@ async function agentOf({ program, leader }: Standing, folder: string): Promise<S
 }
 
 async function flip(agent: ServerProcess, server: ServerProcess, round: number): Promise<{ readonly lastMs: number; readonly cost: number }> {
-  const index = (await server.api.ask("GET", PATH)).headers["x-consul-index"];
+  const index = (await server.api.request("GET", PATH)).headers["x-consul-index"];
   return spread({
     watchers: WATCHERS,
     watch: (onAnswer) => waiters(agent, WATCHERS, `${PATH}?index=${index}&wait=10m`, onAnswer),
-    change: () => agent.api.ask("PUT", `/v1/agent/check/${round % 2 === 0 ? "fail" : "pass"}/flipping`),
+    change: () => agent.api.request("PUT", `/v1/agent/check/${round % 2 === 0 ? "fail" : "pass"}/flipping`),
     used: () => processorMs([agent, server]),
   });
 }

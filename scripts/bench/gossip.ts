@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { freeLoopback } from "../../test/support/addresses.ts";
-import { statuses } from "../../test/support/catalog.ts";
+import { getMemberStatuses } from "../../test/support/catalog.ts";
 import { Cluster } from "../../test/support/cluster.ts";
-import { removeFolder, scratchFolder } from "../../test/support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../test/support/processes.ts";
 import { ServerProcess } from "../../test/support/server-process.ts";
 import { sleep, until } from "../../test/support/until.ts";
 import { alternate, type Bench, type Contestant } from "./contestants.ts";
@@ -25,7 +25,7 @@ interface Standing extends Contestant {
  * until all see one alive again that stood still for so long that it had failed; and what a client costs that has nothing to do.
  */
 export async function benchGossip(bench: Bench): Promise<void> {
-  const folder = scratchFolder("gossip");
+  const folder = createTempDirectory("gossip");
   const clusters: Cluster[] = [];
   const standings: Standing[] = [];
   try {
@@ -50,7 +50,7 @@ export async function benchGossip(bench: Bench): Promise<void> {
       await client.kill();
     }
     for (const cluster of clusters) await cluster[Symbol.asyncDispose]();
-    removeFolder(folder);
+    removeDirectory(folder);
   }
 }
 
@@ -61,14 +61,14 @@ async function startClients({ program }: Contestant, server: string, folder: str
     return new ServerProcess({ program, name, address: `${net}.${at + 1}`, folder: join(folder, name), config: { ...CONFIG, server: false } });
   });
   for (const client of clients) client.start([`-retry-join=${server}`]);
-  await Promise.all(clients.map((client) => client.answers(30_000)));
+  await Promise.all(clients.map((client) => client.waitForHttp(30_000)));
   return clients;
 }
 
 /** Waits until each of `agents` sees each of `whom` so; gives the time of that. */
 async function allSee(agents: readonly ServerProcess[], whom: readonly ServerProcess[], status: number): Promise<number> {
   const sees = async (agent: ServerProcess): Promise<boolean> => {
-    const seen = await statuses(agent);
+    const seen = await getMemberStatuses(agent);
     return whom.every(({ name }) => seen.get(name) === status);
   };
   await Promise.all(agents.map((agent) => until(`${agent.name} sees status ${status}`, () => sees(agent), 120_000, 20)));
@@ -91,7 +91,7 @@ async function detection({ agents, clients }: Standing): Promise<number> {
   await victim.kill();
   const seen = await allSee(others, [victim], FAILED);
   victim.start();
-  await victim.answers(30_000);
+  await victim.waitForHttp(30_000);
   await allSee(agents, agents, ALIVE);
   return (seen - begun) / 1000;
 }
@@ -109,10 +109,10 @@ async function refutation({ agents, clients }: Standing): Promise<number> {
 
 async function cost(bench: Bench, standings: readonly Standing[]): Promise<void> {
   await sleep(METRICS_SECONDS * 1000); // whatever came with the events is over
-  const before = standings.map(({ clients }) => clients.map((client) => client.process.processorMs()));
+  const before = standings.map(({ clients }) => clients.map((client) => client.process.cpuTimeMs()));
   await sleep(METRICS_SECONDS * 1000);
   for (const [index, { at, clients }] of standings.entries()) {
-    const usedMs = clients.map((client, each) => client.process.processorMs() - (before[index]?.[each] ?? 0));
+    const usedMs = clients.map((client, each) => client.process.cpuTimeMs() - (before[index]?.[each] ?? 0));
     bench.figures.add(at, "processor of a client that is idle", "% of a core", "less", mean(usedMs) / METRICS_SECONDS / 10);
     bench.figures.add(at, "gossip of a client that is idle, sent", "bytes/s", "less", mean(await Promise.all(clients.map(bytesSent))) / METRICS_SECONDS);
     bench.figures.add(at, "memory of a client that is idle", "MB", "less", mean(clients.map((client) => client.process.memory())) / 2 ** 20);

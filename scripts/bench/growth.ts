@@ -62,7 +62,7 @@ async function pageMs({ api }: ServerProcess, path: string): Promise<number> {
   const begun = performance.now();
   let pages = 0;
   for (let after: unknown = ""; after !== undefined && pages < PAGES; pages++) {
-    const { status, headers } = await api.ask("GET", `${path}limit=${PAGE}&after=${after}`);
+    const { status, headers } = await api.request("GET", `${path}limit=${PAGE}&after=${after}`);
     if (status !== 200) throw new Error(`A page of ${path}: ${status}`);
     after = headers["x-kvorum-next"];
   }
@@ -92,5 +92,5 @@ async function killLeader(cluster: Cluster, note: Note): Promise<void> {
   leader.start();
   await until("it has caught up", async () => (await leader.api.get("newest", "stale")) === String(killedAt), PATIENCE_MS, 50);
   note("started again until it has caught up", "s", (performance.now() - startedAt) / 1000);
-  await cluster.allVote(PATIENCE_MS);
+  await cluster.waitForVoters(PATIENCE_MS);
 }

@@ -1,5 +1,5 @@
 import { Api } from "../../test/support/api.ts";
-import { familyOf } from "../../test/support/programs.ts";
+import { getProgramFamily } from "../../test/support/programs.ts";
 import { sleep } from "../../test/support/until.ts";
 import { alternate, type Bench, ETCD, type Standing, withClusters } from "./contestants.ts";
 import { processorMs } from "./costs.ts";
@@ -111,9 +111,9 @@ async function storeOf({ at, cluster, program }: Standing): Promise<Store> {
     leader: async () => (await cluster.leader()).address,
     operations: { put: "put", get: "get", list: { path: "/v1/kv/bench/list/?recurse" } },
     news: async (onOneStream) => {
-      if (onOneStream && familyOf(program) === "consul") return undefined;
+      if (onOneStream && getProgramFamily(program) === "consul") return undefined;
       const { api } = server;
-      const index = (await api.ask("GET", "/v1/kv/watched")).headers["x-consul-index"];
+      const index = (await api.request("GET", "/v1/kv/watched")).headers["x-consul-index"];
       return {
         watchers: WATCHERS,
         watch: (onAnswer) =>

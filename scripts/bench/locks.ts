@@ -56,7 +56,7 @@ export async function locker(api: Api): Promise<Lock> {
 /** Resolves when nobody has the lock. */
 async function released(api: Api): Promise<void> {
   for (let index = ""; ; ) {
-    const { headers, body } = await api.ask("GET", `${KEY}?wait=10s&index=${index}`, { timeoutMs: 20_000 });
+    const { headers, body } = await api.request("GET", `${KEY}?wait=10s&index=${index}`, { timeoutMs: 20_000 });
     if (!body.includes('"Session"')) return;
     index = String(headers["x-consul-index"]);
   }

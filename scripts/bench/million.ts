@@ -23,7 +23,7 @@ async function million(bench: Bench, standing: Standing): Promise<void> {
   const before = await intervalBegins(server);
   const begun = performance.now();
   const lag = longestLag(server, before);
-  const saved = server.api.ask("GET", "/v1/snapshot", { timeoutMs: 300_000 });
+  const saved = server.api.request("GET", "/v1/snapshot", { timeoutMs: 300_000 });
   const stalled = await longestGap(server, saved);
   const answer = await saved;
   if (answer.status !== 200) throw new Error(`Snapshot: ${answer.status} ${answer.body.toString()}`);
@@ -39,7 +39,7 @@ async function million(bench: Bench, standing: Standing): Promise<void> {
   server.start();
   await until(
     "the last key after a restart",
-    async () => (await server.api.ask("GET", `/v1/kv/${keyName("million", bench.manyKeys - 1)}?consistent`)).status === 200,
+    async () => (await server.api.request("GET", `/v1/kv/${keyName("million", bench.manyKeys - 1)}?consistent`)).status === 200,
     300_000,
     20,
   );
@@ -56,7 +56,7 @@ export async function longestGap(server: ServerProcess, done: Promise<unknown>):
   let longest = 0;
   while (!finished) {
     const begun = performance.now();
-    await server.api.ask("GET", `/v1/kv/${keyName("million", 0)}?stale`, { timeoutMs: 60_000 });
+    await server.api.request("GET", `/v1/kv/${keyName("million", 0)}?stale`, { timeoutMs: 60_000 });
     longest = Math.max(longest, performance.now() - begun);
     await sleep(1);
   }
@@ -70,7 +70,7 @@ interface Report {
 }
 
 async function reportOf(server: ServerProcess): Promise<Report> {
-  return JSON.parse((await server.api.ask("GET", "/v1/agent/metrics", { timeoutMs: 60_000 })).body.toString()) as Report;
+  return JSON.parse((await server.api.request("GET", "/v1/agent/metrics", { timeoutMs: 60_000 })).body.toString()) as Report;
 }
 
 /** Resolves when one of the intervals of ten seconds by which a server counts has just begun, with the timestamp of the one before it. */

@@ -20,15 +20,15 @@ export interface Variant {
  */
 export async function measureOverhead({ seconds, loader, figures }: Bench, label: string, variants: readonly Variant[]): Promise<void> {
   for (const { server, job } of variants) {
-    const warmAt = server.process.processorMs() + WARM_UP_MS;
-    while (server.process.processorMs() < warmAt) await loader.run({ ...job, host: server.address, seconds: TURN_SECONDS });
+    const warmAt = server.process.cpuTimeMs() + WARM_UP_MS;
+    while (server.process.cpuTimeMs() < warmAt) await loader.run({ ...job, host: server.address, seconds: TURN_SECONDS });
   }
   const runs = variants.map((variant) => ({ ...variant, costs: [] as number[], rates: [] as number[] }));
   await alternate(Math.ceil(seconds / TURN_SECONDS), runs, async ({ name, server, job, costs, rates }) => {
-    const before = server.process.processorMs();
+    const before = server.process.cpuTimeMs();
     const { count, perSecond, errors } = await loader.run({ ...job, host: server.address, seconds: TURN_SECONDS });
     if (errors > 0) throw new Error(`${errors} requests failed: ${label}, ${name}`);
-    costs.push(((server.process.processorMs() - before) * 1000) / count);
+    costs.push(((server.process.cpuTimeMs() - before) * 1000) / count);
     rates.push(perSecond);
   });
   const [base] = runs;

@@ -36,7 +36,7 @@ function placedOn(swarm: FakeSwarm, counts: (node: string) => boolean): number {
 
 async function settled(swarm: FakeSwarm, condition: () => boolean): Promise<void> {
   while (!condition()) {
-    swarm.clock.turn(swarm.clock.wall() + STEP_MS);
+    swarm.clock.advanceTo(swarm.clock.wall() + STEP_MS);
     for (let turn = 0; turn < TURNS; turn++) await new Promise((resolve) => setImmediate(resolve));
   }
 }

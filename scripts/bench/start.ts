@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { freeLoopback } from "../../test/support/addresses.ts";
 import { Api } from "../../test/support/api.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../test/support/processes.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../test/support/processes.ts";
 import { sleep } from "../../test/support/until.ts";
 import { alternate, type Bench } from "./contestants.ts";
 
@@ -16,20 +16,20 @@ export async function benchStart(bench: Bench): Promise<void> {
 }
 
 async function start(program: string): Promise<{ readonly answerMs: number; readonly processorMs: number; readonly writeMs: number }> {
-  const folder = scratchFolder("start");
+  const folder = createTempDirectory("start");
   const address = `${await freeLoopback()}.1`;
   const api = new Api(address);
   const begun = performance.now();
   const agent = new RunningProgram({ command: program, args: ["agent", "-dev", `-bind=${address}`, `-client=${address}`], logFile: join(folder, "log") });
   try {
-    const answerMs = (await firstOk(() => api.ask("GET", "/v1/status/leader"))) - begun;
-    const processorMs = agent.processorMs();
-    const writeMs = (await firstOk(() => api.ask("PUT", "/v1/kv/started", { body: "yes" }))) - begun;
+    const answerMs = (await firstOk(() => api.request("GET", "/v1/status/leader"))) - begun;
+    const processorMs = agent.cpuTimeMs();
+    const writeMs = (await firstOk(() => api.request("PUT", "/v1/kv/started", { body: "yes" }))) - begun;
     return { answerMs, processorMs, writeMs };
   } finally {
     await agent.kill();
     api.close();
-    removeFolder(folder);
+    removeDirectory(folder);
   }
 }
 

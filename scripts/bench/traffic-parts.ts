@@ -2,7 +2,7 @@
 // `kernel HOST SERVER` are nodes whose published ports lead there by that path; `know HOST` is one that learns of 10,000 tasks, and tells what that costs.
 import { createServer } from "node:net";
 import { Traffic, type TrafficPath } from "../../src/agent/network/proxy/index.ts";
-import { realPlatform } from "../../src/lib/platform/index.ts";
+import { createRealPlatform } from "../../src/lib/platform/index.ts";
 import { Scope } from "../../src/lib/util/scope.ts";
 import type { TrafficChanges, TrafficService } from "../../src/model/index.ts";
 import { until } from "../../test/support/until.ts";
@@ -50,7 +50,7 @@ function node(address: string, path: TrafficPath): { tell(changes: Omit<TrafficC
   const write = (line: string): void => {
     if (line.includes("Opened a published port")) opened += 1;
   };
-  const platform = realPlatform(new Scope(), { log: { level: "info", write } });
+  const platform = createRealPlatform(new Scope(), { log: { level: "info", write } });
   const traffic = new Traffic({
     ...platform,
     logger: platform.log.logger,

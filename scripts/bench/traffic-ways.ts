@@ -4,8 +4,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Scope } from "../../src/lib/util/scope.ts";
 import { freeLoopback } from "../../test/support/addresses.ts";
-import { missingForNetworks, Network } from "../../test/support/network.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../test/support/processes.ts";
+import { findMissingNetworkRequirement, Network } from "../../test/support/network.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../test/support/processes.ts";
 import { until } from "../../test/support/until.ts";
 
 /** Where the load generator asks. */
@@ -34,9 +34,9 @@ interface Host {
 
 /** Starts the web server and the ways to it, the direct one first. Each has a host of its own: a network namespace, or a loopback address where none can be made. */
 export async function startWays(scope: Scope): Promise<readonly Way[]> {
-  const folder = scratchFolder("traffic");
-  scope.defer(() => removeFolder(folder));
-  const missing = missingForNetworks();
+  const folder = createTempDirectory("traffic");
+  scope.defer(() => removeDirectory(folder));
+  const missing = findMissingNetworkRequirement();
   const [server, agent, proxy, kernel, bare] = missing === undefined ? scope.use(new Network(HOSTS)).hosts : await loopbackHosts();
   if (!server || !agent || !proxy || !kernel || !bare) throw new Error(`${HOSTS} hosts were asked for`);
   const start = ({ address, ...place }: Host, command: string, args: readonly string[]): RunningProgram => {

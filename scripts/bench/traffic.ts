@@ -58,12 +58,12 @@ function addRatios(results: ReadonlyMap<Way, Measured>, figures: Figures): void 
 
 async function measure({ name, host, between }: Way, { loader, seconds }: Bench, figures: Figures | undefined): Promise<Measured> {
   const costs = async (what: string, unit: string, run: () => Promise<number>): Promise<number> => {
-    const before = between?.processorMs() ?? 0;
+    const before = between?.cpuTimeMs() ?? 0;
     const begun = performance.now();
     const perSecond = await run();
     const count = (perSecond * (performance.now() - begun)) / 1000;
     figures?.add(0, `${what} ${name}`, `${unit === "" ? "" : `${unit} `}a second`, "more", perSecond);
-    if (between !== undefined) figures?.add(0, `processor time ${name}, ${what}`, "µs each", "less", (1000 * (between.processorMs() - before)) / count);
+    if (between !== undefined) figures?.add(0, `processor time ${name}, ${what}`, "µs each", "less", (1000 * (between.cpuTimeMs() - before)) / count);
     return perSecond;
   };
   const job = { host, operation: "get", query: "", connections: CONNECTIONS, seconds, valueBytes: 0, keys: 1 } as const;

@@ -18,9 +18,9 @@ export async function benchWaiting(bench: Bench): Promise<void> {
 async function idle(bench: Bench, standing: Standing): Promise<void> {
   const server = await standing.leader();
   const used = async (): Promise<number> => {
-    const from = server.process.processorMs();
+    const from = server.process.cpuTimeMs();
     await sleep(IDLE_SECONDS * 1000);
-    return (server.process.processorMs() - from) / IDLE_SECONDS / 10;
+    return (server.process.cpuTimeMs() - from) / IDLE_SECONDS / 10;
   };
   const quiet = await used();
   const before = server.process.memory();

@@ -53,7 +53,7 @@ export class Sides {
   }
 
   async put(method: "PUT" | "POST", path: string, body: object): Promise<void> {
-    const [a, b] = await Promise.all([this.#ours, this.#theirs].map((side) => side.api.ask(method, path, { body: JSON.stringify(body) })));
+    const [a, b] = await Promise.all([this.#ours, this.#theirs].map((side) => side.api.request(method, path, { body: JSON.stringify(body) })));
     if (a?.status !== b?.status || (a?.status !== 200 && a?.body.toString() !== b?.body.toString())) {
       this.differences.push({ question: `${method} ${path} ${JSON.stringify(body)}`, ours: `${a?.status} ${a?.body}`, theirs: `${b?.status} ${b?.body}` });
     }

@@ -1,6 +1,6 @@
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../../src/cli/api-flags.ts";
 import type { Command } from "../../src/cli/command.ts";
-import { COMMANDS, type Group, type Leaf, type Missing } from "../../src/cli/commands.ts";
+import { COMMANDS, type CommandGroup, type LeafCommand, type UnimplementedCommand } from "../../src/cli/commands.ts";
 import type { DockerCommand } from "../../src/cli/docker/command.ts";
 import type { DockerFlag } from "../../src/cli/docker/flags.ts";
 import type { FlagSpec } from "../../src/cli/flags.ts";
@@ -49,7 +49,7 @@ export interface CommandPages {
 export async function commandPages(): Promise<CommandPages> {
   const missing: (readonly [string, string])[] = [];
   const pages: CommandPage[] = [];
-  const walk = async (commands: Readonly<Record<string, Leaf | Group | Missing>>, before: string): Promise<void> => {
+  const walk = async (commands: Readonly<Record<string, LeafCommand | CommandGroup | UnimplementedCommand>>, before: string): Promise<void> => {
     for (const [word, found] of Object.entries(commands)) {
       const name = `${before}${word}`;
       if (found.kind === "missing") missing.push([name, found.synopsis]);

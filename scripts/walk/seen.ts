@@ -1,4 +1,4 @@
-import type { Answer } from "../../test/support/api.ts";
+import type { ApiResponse } from "../../test/support/api.ts";
 
 /** An answer without what may differ between two servers, and the indexes that stood in it. */
 export interface Seen {
@@ -11,7 +11,7 @@ const INDEX = /("(?:Create|Modify)Index": ?|current modify index |index is )(\d+
 const UUID = /[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}/g;
 
 /** @param address the server's own, which it names itself by */
-export function seenOf(answer: Answer, { address, unordered }: { readonly address: string; readonly unordered: boolean }): Seen {
+export function seenOf(answer: ApiResponse, { address, unordered }: { readonly address: string; readonly unordered: boolean }): Seen {
   const shown = answer.headers["x-consul-index"];
   const indexes = typeof shown === "string" ? [Number(shown)] : [];
   const plain = answer.body

@@ -2,12 +2,12 @@ import { rename, rm, symlink, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { LAST_ADDRESS_FILE, type RuntimeConfig } from "../daemon/config/index.ts";
 import type { Logger } from "../lib/platform/index.ts";
-import { messageOf } from "../lib/util/errors.ts";
+import { getErrorMessage } from "../lib/util/errors.ts";
 import type { Terminal } from "./command.ts";
 
-/** Writes the small files through which the agent informs its next run and its systemd units. */
+/** Writes the small state files that the agent's next run and its systemd units read. */
 export class AgentFiles {
-  /** Set by the packaged unit. */
+  /** Runtime directory, set by the packaged systemd unit. */
   readonly #runtimeDir: string | undefined;
   readonly #logger: Logger;
 
@@ -28,7 +28,7 @@ export class AgentFiles {
   /** Reports the result of a reload to `systemctl reload`. The file is empty on success. */
   async recordReload(error: unknown): Promise<void> {
     if (this.#runtimeDir === undefined) return;
-    const text = error === undefined ? "" : `Cannot reload the configuration: ${messageOf(error)}\n`;
+    const text = error === undefined ? "" : `Cannot reload the configuration: ${getErrorMessage(error)}\n`;
     await this.#replace(join(this.#runtimeDir, "reload-result"), (path) => writeFile(path, text, { mode: 0o600 }));
   }
 
@@ -40,7 +40,7 @@ export class AgentFiles {
       await create(temporary);
       await rename(temporary, path);
     } catch (error) {
-      this.#logger.warn("Cannot write a file", { path, error: messageOf(error) });
+      this.#logger.warn("Cannot write a file", { path, error: getErrorMessage(error) });
     }
   }
 }

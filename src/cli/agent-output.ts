@@ -1,7 +1,10 @@
 import type { RunningAgent } from "../daemon/roles/index.ts";
 
-/** What an agent tells about itself when it has started. The layout is Consul's, since people and scripts read it; -1 is what it does not serve. */
-export function banner(
+/**
+ * Formats the startup banner. The layout matches Consul's because scripts parse it. A disabled port
+ * is shown as -1.
+ */
+export function formatBanner(
   { config, id: nodeId, identity }: Pick<RunningAgent, "config" | "id" | "identity">,
   { version, compatVersion }: { readonly version: string; readonly compatVersion: string },
 ): string {
@@ -28,21 +31,8 @@ export function banner(
   return `${rows.map(([name, value]) => `${name.padStart(18)}: ${value}`).join("\n")}\n`;
 }
 
-/** What somebody who has just started a dev agent may try. */
-export function suggestions(httpAddress: string): string {
+/** Formats the example commands that are printed after a dev agent starts. */
+export function formatDevSuggestions(httpAddress: string): string {
   const url = `http://${httpAddress}`;
-  return `==> A dev agent of your own: everything is in memory and gone when it stops (Ctrl-C). Try, in another terminal:
-
-    curl -X PUT -d 'hello' ${url}/v1/kv/greeting      write a key
-    curl '${url}/v1/kv/greeting?raw'                  read it
-    curl '${url}/v1/kv/greeting?index=1&wait=30s'     with its index: answers when the key changes
-    bin/kvorum kv put config/limit 10                        the same from the command line
-    bin/kvorum kv get -recurse                               all keys
-    bin/kvorum service create --name web --replicas 3 process node examples/hello-server.js
-                                                             run a program three times, and keep it running
-    bin/kvorum service ps web                                where it runs; bin/kvorum why web tells why
-    bin/kvorum operator raft list-peers                      who is in the cluster
-    curl ${url}/v1/openapi.json                       everything the HTTP API takes
-    npm run cluster -- up 3                                  three servers on 127.0.0.x
-`;
+  return `==> This dev agent keeps all data in memory and loses it on exit (Ctrl-C). Try, in another terminal:\n\n    curl -X PUT -d 'hello' ${url}/v1/kv/greeting      write a key\n    curl '${url}/v1/kv/greeting?raw'                  read it\n    curl '${url}/v1/kv/greeting?index=1&wait=30s'     block until the key changes past this index\n    bin/kvorum kv put config/limit 10                        write a key with the CLI\n    bin/kvorum kv get -recurse                               list all keys\n    bin/kvorum service create --name web --replicas 3 process node examples/hello-server.js\n                                                             run three replicas of a program\n    bin/kvorum service ps web                                list its tasks; bin/kvorum why web explains their placement\n    bin/kvorum operator raft list-peers                      list the servers\n    curl ${url}/v1/openapi.json                       get the HTTP API specification\n    npm run cluster -- up 3                                  start three servers on 127.0.0.x\n`;
 }

@@ -1,101 +1,107 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { Client, type ClientOptions, clientOptionsOf, type TlsClientOptions, tlsFilesOf } from "../api/client/index.ts";
-import { KvorumError, messageOf } from "../lib/util/errors.ts";
-import { fileError } from "../lib/util/file-error.ts";
+import { Client, type ClientOptions, clientOptionsOf, type TlsClientOptions, tlsFilesFromEnv } from "../api/client/index.ts";
+import { KvorumError, getErrorMessage } from "../lib/util/errors.ts";
+import { toFileError } from "../lib/util/file-error.ts";
 import { decodeAsciiText } from "../lib/util/text-file.ts";
 import type { Terminal } from "./command.ts";
 import type { FlagSpec, Flags } from "./flags.ts";
 import { readBytes, readText } from "./input.ts";
 
-/** Which agent to ask. */
+/** Flags that configure the connection to the agent. */
 export const CLIENT_FLAGS: readonly FlagSpec[] = [
-  { name: "ca-file", kind: "string", value: "value", help: "Certificate authority to trust with https. Also CONSUL_CACERT." },
-  { name: "ca-path", kind: "string", value: "value", help: "Folder of certificate authorities to trust with https. Also CONSUL_CAPATH." },
-  { name: "client-cert", kind: "string", value: "value", help: "Client certificate for https. Also CONSUL_CLIENT_CERT." },
-  { name: "client-key", kind: "string", value: "value", help: "Key of the client certificate. Also CONSUL_CLIENT_KEY." },
+  { name: "ca-file", kind: "string", value: "value", help: "Path to a CA certificate to trust for HTTPS. Can also be set with CONSUL_CACERT." },
+  { name: "ca-path", kind: "string", value: "value", help: "Path to a directory of CA certificates to trust for HTTPS. Can also be set with CONSUL_CAPATH." },
+  { name: "client-cert", kind: "string", value: "value", help: "Path to a client certificate for HTTPS. Can also be set with CONSUL_CLIENT_CERT." },
+  { name: "client-key", kind: "string", value: "value", help: "Path to the client certificate's private key. Can also be set with CONSUL_CLIENT_KEY." },
   {
     name: "http-addr",
     kind: "string",
     value: "address",
-    help: "Address and port of the agent: host:port, a URL, or unix:///path. Also KVORUM_HTTP_ADDR or CONSUL_HTTP_ADDR. http://127.0.0.1:8500 when not given.",
+    help: "Address of the agent: host:port, a URL, or unix:///path. Can also be set with KVORUM_HTTP_ADDR or CONSUL_HTTP_ADDR. Defaults to http://127.0.0.1:8500.",
   },
-  { name: "tls-server-name", kind: "string", value: "value", help: "Name to expect in the certificate. Also CONSUL_TLS_SERVER_NAME." },
-  { name: "token", kind: "string", value: "value", help: "Token to send. Also KVORUM_HTTP_TOKEN or CONSUL_HTTP_TOKEN." },
-  { name: "token-file", kind: "string", value: "value", help: "File that holds the token. Also KVORUM_HTTP_TOKEN_FILE or CONSUL_HTTP_TOKEN_FILE." },
+  { name: "tls-server-name", kind: "string", value: "value", help: "Server name to verify in the agent's certificate. Can also be set with CONSUL_TLS_SERVER_NAME." },
+  { name: "token", kind: "string", value: "value", help: "ACL token to use for the request. Can also be set with KVORUM_HTTP_TOKEN or CONSUL_HTTP_TOKEN." },
+  { name: "token-file", kind: "string", value: "value", help: "Path to a file that contains the ACL token. Can also be set with KVORUM_HTTP_TOKEN_FILE or CONSUL_HTTP_TOKEN_FILE." },
 ];
 
-/** Which servers may answer. */
+/** Flags that select which servers may handle the request. */
 export const SERVER_FLAGS: readonly FlagSpec[] = [
-  { name: "datacenter", kind: "string", value: "value", help: "Datacenter to ask. The agent's own when not given." },
-  { name: "stale", kind: "bool", help: "Lets any server answer, not only the leader: faster, but the data may be old. Has no effect on writes." },
+  { name: "datacenter", kind: "string", value: "value", help: "Datacenter to query. Defaults to the agent's datacenter." },
+  { name: "stale", kind: "bool", help: "Allows any server to respond, not only the leader. Reads are faster but may be stale. Has no effect on writes." },
 ];
 
 export const NAMESPACE_FLAG: FlagSpec = {
   name: "namespace",
   kind: "string",
   value: "default",
-  help: "Namespaces belong to Consul Enterprise. Only default is accepted, and changes nothing.",
+  help: "Namespaces are a Consul Enterprise feature. Only default is accepted, and it has no effect.",
 };
 
-/** The client that flags and environment ask for. Throws `KvorumError` when they cannot be followed. */
-export async function clientOf(flags: Flags, terminal: Terminal): Promise<Client> {
+/**
+ * Creates an API client from flags and environment variables. Throws `KvorumError` if they are
+ * invalid.
+ */
+export async function createClientFromFlags(flags: Flags, terminal: Terminal): Promise<Client> {
   const { tokenFile, ...env } = clientOptionsOf(terminal.env);
   const file = flags.string("token-file", tokenFile ?? "");
   const address = flags.string("http-addr", env.address ?? "");
-  const token = flags.string("token", file === "" ? (env.token ?? "") : await tokenIn(file));
+  const token = flags.string("token", file === "" ? (env.token ?? "") : await readTokenFile(file));
   const options: ClientOptions = {
     ...env,
     token,
     ...(address === "" ? {} : { address }),
     datacenter: flags.string("datacenter"),
     stale: flags.bool("stale"),
-    tls: await tlsOf(flags, terminal),
+    tls: await loadTlsOptions(flags, terminal),
   };
   const namespace = flags.string("namespace");
   if (namespace !== "" && namespace !== "default")
-    throw new KvorumError("config", `Cannot use namespace ${JSON.stringify(namespace)}: namespaces belong to Consul Enterprise`);
+    throw new KvorumError("config", `Cannot use namespace ${JSON.stringify(namespace)}: namespaces are a Consul Enterprise feature`);
   return new Client(options);
 }
 
-/** What flags and environment say about https. Rejects with `config` when a file cannot be read. */
-async function tlsOf(flags: Flags, terminal: Terminal): Promise<TlsClientOptions> {
-  const env = tlsFilesOf(terminal.env);
+/**
+ * Loads TLS options from flags and environment variables. Rejects with `config` if a file cannot be
+ * read.
+ */
+async function loadTlsOptions(flags: Flags, terminal: Terminal): Promise<TlsClientOptions> {
+  const env = tlsFilesFromEnv(terminal.env);
   const caFile = flags.string("ca-file", env.caFile);
   const caPath = flags.string("ca-path", env.caPath);
   const cert = flags.string("client-cert", env.clientCert);
   const key = flags.string("client-key", env.clientKey);
   const serverName = flags.string("tls-server-name", env.serverName);
   if ((cert === "") !== (key === "")) throw new KvorumError("config", "both client cert and client key must be provided");
-  const authorities = caFile !== "" ? [caFile] : caPath === "" ? [] : await filesIn(caPath);
+  const authorities = caFile !== "" ? [caFile] : caPath === "" ? [] : await listCaFiles(caPath);
   return {
-    authorities: await Promise.all(authorities.map((path) => pemIn("CA File", path))),
-    ...(cert === "" ? {} : { cert: await pemIn("client cert file", cert), key: await pemIn("client key file", key) }),
+    authorities: await Promise.all(authorities.map((path) => readPemFile("CA File", path))),
+    ...(cert === "" ? {} : { cert: await readPemFile("client cert file", cert), key: await readPemFile("client key file", key) }),
     ...(serverName === "" ? {} : { serverName }),
     ...(env.skipVerify ? { skipVerify: true } : {}),
   };
 }
 
-async function filesIn(folder: string): Promise<readonly string[]> {
+async function listCaFiles(directory: string): Promise<readonly string[]> {
   try {
-    return (await readdir(folder)).sort().map((name) => join(folder, name));
+    return (await readdir(directory)).sort().map((name) => join(directory, name));
   } catch (error) {
-    throw new KvorumError("config", `Error loading CA path: ${messageOf(fileError(error, "open", folder))}`, { cause: error });
+    throw new KvorumError("config", `Error loading CA path: ${getErrorMessage(toFileError(error, "open", directory))}`, { cause: error });
   }
 }
 
-async function pemIn(what: string, path: string): Promise<Uint8Array> {
+async function readPemFile(description: string, path: string): Promise<Uint8Array> {
   try {
     return Buffer.from(decodeAsciiText(await readBytes(path), path));
   } catch (error) {
-    throw new KvorumError("config", `Error loading ${what}: ${messageOf(error)}`, { cause: error });
+    throw new KvorumError("config", `Error loading ${description}: ${getErrorMessage(error)}`, { cause: error });
   }
 }
 
-async function tokenIn(path: string): Promise<string> {
+async function readTokenFile(path: string): Promise<string> {
   try {
     return (await readText(path)).trim();
   } catch (error) {
-    throw new KvorumError("config", `Error loading token file: ${messageOf(error)}`, { cause: error });
+    throw new KvorumError("config", `Error loading token file: ${getErrorMessage(error)}`, { cause: error });
   }
 }

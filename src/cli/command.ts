@@ -1,41 +1,44 @@
 import type { Environment } from "../api/client/index.ts";
 import { FlagError, type FlagSpec, Flags, HelpRequest, parseFlags } from "./flags.ts";
-import { byName, commandHelp, flagList } from "./usage.ts";
+import { byName, formatHelpText, formatFlagList } from "./usage.ts";
 
-/** What ends a command that keeps running. */
+/** Signals that stop a long-running command. */
 export type InterruptSignal = "SIGINT" | "SIGTERM" | "SIGQUIT" | "SIGHUP";
 
-/** Where a command reads from and prints to: the process in the world, buffers in tests. */
+/** A command's input and output: the process's standard streams in production, buffers in tests. */
 export interface Terminal {
   readonly env: Environment;
-  /** Text to standard output, as it is. */
+  /** Writes to standard output without adding a newline. */
   write(text: string | Uint8Array): void;
-  /** A line to standard output. */
+  /** Prints a line to standard output. */
   print(line: string): void;
-  /** A line to standard error. */
+  /** Prints a line to standard error. */
   error(line: string): void;
-  /** Standard input to its end. */
+  /** Reads standard input until EOF. */
   input(): Promise<Buffer>;
-  /** Called when the user interrupts. Disposing stops listening. */
+  /** Registers a handler for interrupt signals. Dispose of the result to unregister it. */
   onInterrupt(run: (signal: InterruptSignal) => void): Disposable;
 }
 
-/** A command after its flags were read. Gives the exit code. */
-export type Run = (flags: Flags, terminal: Terminal) => Promise<number>;
+/** Runs a command with its parsed flags and returns the exit code. */
+export type CommandHandler = (flags: Flags, terminal: Terminal) => Promise<number>;
 
 export interface Command {
-  /** As after `Usage: kvorum`. */
+  /** The text that follows `Usage: kvorum`. */
   readonly usage: string;
   readonly help: string;
-  /** Flags that say which agent to ask; shown in a part of the help of their own. */
+  /** HTTP API connection flags, listed in a separate section of the help. */
   readonly api?: readonly FlagSpec[];
   readonly flags?: readonly FlagSpec[];
-  /** Said after the list of flags when one is wrong; the fault itself always stands before it. */
-  readonly flagFault?: (message: string) => string;
-  readonly run: Run;
+  /** Formats an extra line to print after a flag error and the flag list. */
+  readonly formatFlagError?: (message: string) => string;
+  readonly run: CommandHandler;
 }
 
-/** Reads the flags and runs. Help goes to standard output and is 0; wrong flags are told with the list of the right ones, and are 1. */
+/**
+ * Parses the flags and runs the command. A help request prints to standard output and returns 0. A
+ * flag error prints the error and the valid flags, and returns 1.
+ */
 export async function runCommand(command: Command, args: readonly string[], terminal: Terminal): Promise<number> {
   const api = command.api ?? [];
   const own = command.flags ?? [];
@@ -45,21 +48,21 @@ export async function runCommand(command: Command, args: readonly string[], term
     flags = new Flags(parseFlags(specs, args));
   } catch (error) {
     if (error instanceof HelpRequest) {
-      terminal.write(helpOf(command));
+      terminal.write(formatCommandHelp(command));
       return 0;
     }
     if (!(error instanceof FlagError)) throw error;
     terminal.error(error.message);
-    terminal.error(flagList(specs));
-    if (command.flagFault !== undefined) terminal.error(command.flagFault(error.message));
+    terminal.error(formatFlagList(specs));
+    if (command.formatFlagError !== undefined) terminal.error(command.formatFlagError(error.message));
     return 1;
   }
   return command.run(flags, terminal);
 }
 
-/** The help text of a command. */
-export function helpOf({ usage, help, api = [], flags = [] }: Command): string {
-  return commandHelp(usage, help, [
+/** Formats a command's help text. */
+export function formatCommandHelp({ usage, help, api = [], flags = [] }: Command): string {
+  return formatHelpText(usage, help, [
     { title: "HTTP API Options", flags: [...api].sort(byName) },
     { title: "Command Options", flags: [...flags].sort(byName) },
   ]);

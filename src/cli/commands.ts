@@ -1,18 +1,14 @@
 import { acl } from "./consul/acl/commands.ts";
 import { config, network, node, secret, service, stack, swarm } from "./docker/groups.ts";
-import { type Group, type Leaf, leaf, type Missing, missing } from "./tree.ts";
+import { type CommandGroup, type LeafCommand, leaf, type UnimplementedCommand, unimplemented } from "./tree.ts";
 
-export type { Group, Leaf, Missing } from "./tree.ts";
+export type { CommandGroup, LeafCommand, UnimplementedCommand } from "./tree.ts";
 
-const catalog: Group = {
+const catalog: CommandGroup = {
   kind: "group",
   synopsis: "Reads the catalog",
   usage: "catalog <subcommand> [options] [args]",
-  help: `Reads the catalog: everything that the agents of a datacenter have registered. For instance:
-
-    $ kvorum catalog datacenters
-    $ kvorum catalog nodes -service=web
-    $ kvorum catalog services -tags`,
+  help: "Reads the catalog, which contains everything that a datacenter's agents have registered. For example:\n\n    $ kvorum catalog datacenters\n    $ kvorum catalog nodes -service=web\n    $ kvorum catalog services -tags",
   commands: {
     datacenters: leaf("Lists the datacenters", async () => (await import("./consul/catalog-datacenters.ts")).catalogDatacenters),
     nodes: leaf("Lists the nodes of a datacenter", async () => (await import("./consul/catalog-nodes.ts")).catalogNodes),
@@ -20,30 +16,25 @@ const catalog: Group = {
   },
 };
 
-const kv: Group = {
+const kv: CommandGroup = {
   kind: "group",
-  synopsis: "Works with the key-value store",
+  synopsis: "Reads and writes the key-value store",
   usage: "kv <subcommand> [options] [args]",
-  help: `Works with the key-value store. For instance, write a key, read it, show its details, delete it:
-
-    $ kvorum kv put config/limit 10
-    $ kvorum kv get config/limit
-    $ kvorum kv get -detailed config/limit
-    $ kvorum kv delete config/limit`,
+  help: "Reads and writes the key-value store. For example, to write a key, read it, show its metadata and delete it:\n\n    $ kvorum kv put config/limit 10\n    $ kvorum kv get config/limit\n    $ kvorum kv get -detailed config/limit\n    $ kvorum kv delete config/limit",
   commands: {
     delete: leaf("Deletes a key or all keys under a prefix", async () => (await import("./consul/kv-delete.ts")).kvDelete),
     export: leaf("Prints the keys under a prefix as JSON", async () => (await import("./consul/kv-export.ts")).kvExport),
     get: leaf("Reads or lists keys", async () => (await import("./consul/kv-get.ts")).kvGet),
-    import: leaf("Writes keys from the JSON of an export", async () => (await import("./consul/kv-import.ts")).kvImport),
+    import: leaf("Imports keys from a JSON export", async () => (await import("./consul/kv-import.ts")).kvImport),
     put: leaf("Writes a key", async () => (await import("./consul/kv-put.ts")).kvPut),
   },
 };
 
-const raft: Group = {
+const raft: CommandGroup = {
   kind: "group",
   synopsis: "Manages the servers of the cluster",
   usage: "operator raft <subcommand> [options]",
-  help: "Shows and changes which servers make up the cluster.",
+  help: "Shows and changes the Raft peer configuration.",
   commands: {
     "add-peer": leaf("Adds a server (Kvorum only)", async () => (await import("./consul/raft-change.ts")).addPeer),
     "list-peers": leaf("Lists the servers", async () => (await import("./consul/raft-list-peers.ts")).listPeers),
@@ -53,49 +44,41 @@ const raft: Group = {
   },
 };
 
-const autopilot: Group = {
+const autopilot: CommandGroup = {
   kind: "group",
   synopsis: "Shows and changes autopilot's settings",
   usage: "operator autopilot <subcommand> [options]",
-  help: "Shows and changes how the cluster manages its own servers.",
+  help: "Shows and changes the settings of autopilot, which manages the cluster's servers automatically.",
   commands: {
     "get-config": leaf("Shows the settings", async () => (await import("./consul/autopilot.ts")).getConfig),
     "set-config": leaf("Changes settings", async () => (await import("./consul/autopilot.ts")).setConfig),
   },
 };
 
-const operator: Group = {
+const operator: CommandGroup = {
   kind: "group",
   synopsis: "Tools for cluster operators",
   usage: "operator <subcommand> [options]",
-  help: "Tools for cluster operators. Used wrongly, they can stop the cluster or lose data.",
+  help: "Tools for cluster operators. Incorrect use can cause an outage or data loss.",
   commands: { autopilot, raft },
 };
 
-const services: Group = {
+const services: CommandGroup = {
   kind: "group",
   synopsis: "Registers services that run outside Kvorum, for discovery",
   usage: "services <subcommand> [options] [args]",
-  help: `Registers services with an agent and deregisters them. An agent is responsible for its own services; the catalog lists those of all
-agents. For instance:
-
-    $ kvorum services register web.json
-    $ kvorum services deregister -id=web`,
+  help: "Registers and deregisters services with an agent. Each agent manages its own services, and the catalog lists the services\nof all agents. For example:\n\n    $ kvorum services register web.json\n    $ kvorum services deregister -id=web",
   commands: {
     deregister: leaf("Deregisters services from an agent", async () => (await import("./consul/services-deregister.ts")).deregister),
     register: leaf("Registers services with an agent", async () => (await import("./consul/services-register.ts")).register),
   },
 };
 
-const snapshot: Group = {
+const snapshot: CommandGroup = {
   kind: "group",
   synopsis: "Saves, restores and inspects snapshots of the whole store",
   usage: "snapshot <subcommand> [options] [args]",
-  help: `A snapshot is the whole store at one point in time, in one file:
-
-    $ kvorum snapshot save backup.snap
-    $ kvorum snapshot inspect backup.snap
-    $ kvorum snapshot restore backup.snap`,
+  help: "A snapshot is a point-in-time copy of the entire store in a single file. For example:\n\n    $ kvorum snapshot save backup.snap\n    $ kvorum snapshot inspect backup.snap\n    $ kvorum snapshot restore backup.snap",
   commands: {
     inspect: leaf("Describes a snapshot file", async () => (await import("./consul/snapshot.ts")).snapshotInspect),
     restore: leaf("Replaces the store with a snapshot", async () => (await import("./consul/snapshot.ts")).snapshotRestore),
@@ -103,63 +86,62 @@ const snapshot: Group = {
   },
 };
 
-const tls: Group = {
+const tls: CommandGroup = {
   kind: "group",
-  synopsis: "Makes certificates",
+  synopsis: "Creates CAs and TLS certificates",
   usage: "tls <subcommand> <subcommand> [options]",
-  help: `Makes a certificate authority for a cluster and the certificates of its agents, in the current folder:
-
-    $ kvorum tls ca create
-    $ kvorum tls cert create -server
-    $ kvorum tls cert create -client`,
+  help: "Creates a cluster's certificate authority (CA) and agent certificates in the current directory:\n\n    $ kvorum tls ca create\n    $ kvorum tls cert create -server\n    $ kvorum tls cert create -client",
   commands: {
     ca: {
       kind: "group",
-      synopsis: "Makes certificate authorities",
+      synopsis: "Creates certificate authorities",
       usage: "tls ca <subcommand> [options]",
-      help: "Makes certificate authorities.",
-      commands: { create: leaf("Makes a certificate authority", async () => (await import("./consul/tls.ts")).caCreate) },
+      help: "Creates certificate authorities.",
+      commands: { create: leaf("Creates a certificate authority", async () => (await import("./consul/tls.ts")).caCreate) },
     },
     cert: {
       kind: "group",
-      synopsis: "Makes certificates of an authority",
+      synopsis: "Creates certificates signed by a CA",
       usage: "tls cert <subcommand> [options]",
-      help: "Makes certificates of an authority.",
-      commands: { create: leaf("Makes a certificate", async () => (await import("./consul/tls.ts")).certCreate) },
+      help: "Creates certificates signed by a CA.",
+      commands: { create: leaf("Creates a certificate", async () => (await import("./consul/tls.ts")).certCreate) },
     },
   },
 };
 
-/** The commands of Consul 1.8.7 and those of the docker command line that are about a cluster, in the order of their names. */
-export const COMMANDS: Readonly<Record<string, Leaf | Group | Missing>> = {
+/**
+ * All top-level commands in alphabetical order: those of Consul 1.8.7, and the Docker CLI's cluster
+ * commands.
+ */
+export const COMMANDS: Readonly<Record<string, LeafCommand | CommandGroup | UnimplementedCommand>> = {
   acl,
   agent: leaf("Runs an agent", async () => (await import("./consul/agent.ts")).agent),
   catalog,
   config,
-  connect: missing("Works with Connect"),
-  debug: leaf("Records what an agent does, to help find a fault", async () => (await import("./consul/debug.ts")).debug),
+  connect: unimplemented("Works with Connect"),
+  debug: leaf("Captures debugging information from an agent", async () => (await import("./consul/debug.ts")).debug),
   event: leaf("Fires an event", async () => (await import("./consul/event.ts")).fireEvent),
   exec: leaf("Runs a command on nodes", async () => (await import("./consul/exec.ts")).exec),
   "force-leave": leaf("Removes a failed member from the cluster", async () => (await import("./consul/force-leave.ts")).forceLeave),
-  info: leaf("Shows the state of a running agent in figures", async () => (await import("./consul/info.ts")).info),
-  init: leaf("Begins a secure cluster (Kvorum only)", async () => (await import("./docker/init.ts")).init),
-  intention: missing("Works with Connect intentions"),
-  join: leaf("Makes an agent join a cluster", async () => (await import("./consul/join.ts")).join),
-  keygen: leaf("Makes an encryption key", async () => (await import("./consul/keygen.ts")).keygen),
-  keyring: leaf("Manages the keys of gossip encryption", async () => (await import("./consul/keyring.ts")).keyring),
+  info: leaf("Shows statistics for a running agent", async () => (await import("./consul/info.ts")).info),
+  init: leaf("Initializes a secure cluster (Kvorum only)", async () => (await import("./docker/init.ts")).init),
+  intention: unimplemented("Works with Connect intentions"),
+  join: leaf("Joins an agent to a cluster", async () => (await import("./consul/join.ts")).join),
+  keygen: leaf("Generates a gossip encryption key", async () => (await import("./consul/keygen.ts")).keygen),
+  keyring: leaf("Manages gossip encryption keys", async () => (await import("./consul/keyring.ts")).keyring),
   kv,
-  leave: leaf("Makes an agent leave its cluster and stop", async () => (await import("./consul/agent-asks.ts")).leave),
+  leave: leaf("Gracefully leaves the cluster and stops the agent", async () => (await import("./consul/agent-control.ts")).leave),
   lock: leaf("Runs a command while holding a lock", async () => (await import("./consul/lock.ts")).lock),
-  login: leaf("Logs in by an auth method", async () => (await import("./consul/acl/others.ts")).login),
-  logout: leaf("Removes a token made by login", async () => (await import("./consul/acl/others.ts")).logout),
-  maint: leaf("Takes a node or service out of use for maintenance", async () => (await import("./consul/maint.ts")).maint),
+  login: leaf("Logs in with an auth method", async () => (await import("./consul/acl/misc-commands.ts")).login),
+  logout: leaf("Deletes a token created by login", async () => (await import("./consul/acl/misc-commands.ts")).logout),
+  maint: leaf("Controls maintenance mode for a node or service", async () => (await import("./consul/maint.ts")).maint),
   members: leaf("Lists the members of a cluster", async () => (await import("./consul/members.ts")).members),
   monitor: leaf("Streams the log of an agent", async () => (await import("./consul/monitor.ts")).monitor),
   network,
   node,
   operator,
-  reload: leaf("Reloads the configuration of an agent", async () => (await import("./consul/agent-asks.ts")).reload),
-  rtt: leaf("Estimates the time between two nodes", async () => (await import("./consul/rtt.ts")).rtt),
+  reload: leaf("Reloads the configuration of an agent", async () => (await import("./consul/agent-control.ts")).reload),
+  rtt: leaf("Estimates the round-trip time between two nodes", async () => (await import("./consul/rtt.ts")).rtt),
   secret,
   service,
   services,
@@ -170,5 +152,5 @@ export const COMMANDS: Readonly<Record<string, Leaf | Group | Missing>> = {
   validate: leaf("Checks configuration files", async () => (await import("./consul/validate.ts")).validate),
   version: leaf("Prints the version", async () => (await import("./consul/version.ts")).versionCommand),
   watch: leaf("Runs a command whenever keys, services or nodes change", async () => (await import("./consul/watch.ts")).watch),
-  why: leaf("Explains why tasks are where they are", async () => (await import("./docker/why.ts")).why),
+  why: leaf("Explains task placement", async () => (await import("./docker/why.ts")).why),
 };

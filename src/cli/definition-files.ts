@@ -1,20 +1,23 @@
 import { ConfigError, type ConfigFiles, diskFiles, loadDefinitions } from "../daemon/config/index.ts";
 import { FileError } from "../lib/util/file-error.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../lib/util/json.ts";
-import { definitionJson } from "../model/index.ts";
-import { refused } from "./asking.ts";
+import { toApiDefinition } from "../model/index.ts";
+import { failCommand } from "./command-helpers.ts";
 import type { Terminal } from "./command.ts";
 
-/** The services that configuration files define, as bodies for the API; an exit code when a file is at fault, which is told. */
-export async function servicesIn(paths: readonly string[], terminal: Terminal): Promise<readonly JsonObject[] | number> {
+/**
+ * Loads service definitions from configuration files as API request bodies. If a file is invalid,
+ * prints an error and returns an exit code.
+ */
+export async function loadServiceDefinitions(paths: readonly string[], terminal: Terminal): Promise<readonly JsonObject[] | number> {
   try {
     const { services, warnings } = await loadDefinitions(paths, withStandardInput(terminal));
     for (const warning of warnings) terminal.error(warning);
     if (services.length === 0) terminal.error(`Warning: no service is defined in ${paths.join(", ")}`);
-    return services.map((service) => definitionJson(service as JsonValue, "service")).filter(isJsonObject);
+    return services.map((service) => toApiDefinition(service as JsonValue, "service")).filter(isJsonObject);
   } catch (error) {
     if (!(error instanceof ConfigError || error instanceof FileError)) throw error;
-    return refused(terminal, `Error: ${error.message}`);
+    return failCommand(terminal, `Error: ${error.message}`);
   }
 }
 
@@ -27,8 +30,8 @@ function withStandardInput(terminal: Terminal): ConfigFiles {
   };
 }
 
-/** A member of a body, whatever its case; empty when it is not there. */
-export function memberOf(service: JsonObject, name: string): string {
+/** Returns a string field by case-insensitive name, or an empty string if it is missing. */
+export function getDefinitionField(service: JsonObject, name: string): string {
   const value = Object.entries(service).find(([key]) => key.toLowerCase() === name.toLowerCase())?.[1];
   return typeof value === "string" ? value : "";
 }

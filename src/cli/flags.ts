@@ -13,11 +13,16 @@ export interface FlagSpec {
   readonly name: string;
   readonly kind: FlagKind;
   readonly help: string;
-  /** What stands for the value in the help. */
+  /** Placeholder for the value in the help text. */
   readonly value?: string;
-  /** Collected under this name, in the order given, with the values of other flags that say the same. */
+  /**
+   * Stores the values under this name instead, so that several flags can share one ordered list.
+   */
   readonly into?: string;
-  /** Faults are told in full, as for the flags that Consul reads itself; else in the two words that Go has for its own. */
+  /**
+   * Whether to report detailed parse errors, as Consul's custom flag types do, instead of Go's
+   * generic "parse error".
+   */
   readonly full?: boolean;
 }
 
@@ -28,12 +33,12 @@ export interface ParsedFlags {
   readonly rest: readonly string[];
 }
 
-/** A command line that cannot be read. The text is that of Go's `flag` package. */
+/** Thrown for invalid flags. The message matches Go's `flag` package. */
 export class FlagError extends Error {
   override readonly name = "FlagError";
 }
 
-/** `-h`, `-help` or `--help` was given. */
+/** Thrown when `-h`, `-help` or `--help` is specified. */
 export class HelpRequest extends Error {
   override readonly name = "HelpRequest";
 }
@@ -44,8 +49,9 @@ const INT64_MAX = (1n << 63n) - 1n;
 const UINT64_MAX = (1n << 64n) - 1n;
 
 /**
- * Reads flags up to the first word that is none, or `--`; one dash or two, `-flag=value` or `-flag value`.
- * Go's flag package. Throws `FlagError`, and `HelpRequest` where help was asked for and no flag has that name.
+ * Parses flags like Go's `flag` package, stopping at the first non-flag argument or `--`. Accepts
+ * one or two dashes, and `-flag=value` or `-flag value`. Throws `FlagError`, or `HelpRequest` for a
+ * help flag that the command does not define.
  */
 export function parseFlags(specs: readonly FlagSpec[], args: readonly string[]): ParsedFlags {
   const byName = new Map(specs.map((spec) => [spec.name, spec]));
@@ -73,37 +79,39 @@ export function parseFlags(specs: readonly FlagSpec[], args: readonly string[]):
   return { values, rest: args.slice(at) };
 }
 
-/** What a word says, as Go reads truth: `1`, `t`, `true` … `undefined`: neither. */
-export function flagTruth(text: string): boolean | undefined {
+/**
+ * Parses a boolean as Go does (`1`, `t`, `true` and so on). Returns `undefined` if it is invalid.
+ */
+export function parseFlagBoolean(text: string): boolean | undefined {
   return TRUE.has(text) ? true : FALSE.has(text) ? false : undefined;
 }
 
 function store(values: Map<string, FlagValue>, spec: FlagSpec, text: string): void {
   const name = spec.into ?? spec.name;
   if (spec.kind !== "strings") {
-    values.set(name, read(spec, text));
+    values.set(name, parseValue(spec, text));
     return;
   }
   const before = values.get(name);
   values.set(name, [...(typeof before === "object" ? before : []), text]);
 }
 
-function read(spec: FlagSpec, text: string): FlagValue {
+function parseValue(spec: FlagSpec, text: string): FlagValue {
   const { kind } = spec;
   switch (kind) {
     case "bool":
     case "boolValue":
-      return truth(spec, text);
+      return requireBoolean(spec, text);
     case "int": {
-      const value = integer(text);
-      if (value === undefined) throw invalid(spec, text, numberFault(spec, "Atoi", text, "invalid syntax"));
-      if (value > INT64_MAX || value < -INT64_MAX - 1n) throw invalid(spec, text, numberFault(spec, "Atoi", text, "value out of range"));
+      const value = parseInteger(text);
+      if (value === undefined) throw invalid(spec, text, formatParseError(spec, "Atoi", text, "invalid syntax"));
+      if (value > INT64_MAX || value < -INT64_MAX - 1n) throw invalid(spec, text, formatParseError(spec, "Atoi", text, "value out of range"));
       return Number(value);
     }
     case "uint": {
-      const value = integer(text);
-      if (value === undefined || /^[+-]/.test(text)) throw invalid(spec, text, numberFault(spec, "ParseUint", text, "invalid syntax"));
-      if (value > UINT64_MAX) throw invalid(spec, text, numberFault(spec, "ParseUint", text, "value out of range"));
+      const value = parseInteger(text);
+      if (value === undefined || /^[+-]/.test(text)) throw invalid(spec, text, formatParseError(spec, "ParseUint", text, "invalid syntax"));
+      if (value > UINT64_MAX) throw invalid(spec, text, formatParseError(spec, "ParseUint", text, "value out of range"));
       return value;
     }
     case "duration":
@@ -118,26 +126,26 @@ function read(spec: FlagSpec, text: string): FlagValue {
   }
 }
 
-function truth(spec: FlagSpec, text: string): boolean {
-  const value = flagTruth(text);
+function requireBoolean(spec: FlagSpec, text: string): boolean {
+  const value = parseFlagBoolean(text);
   if (value !== undefined) return value;
-  throw new FlagError(`invalid boolean value ${JSON.stringify(text)} for -${spec.name}: ${numberFault(spec, "ParseBool", text, "invalid syntax")}`);
+  throw new FlagError(`invalid boolean value ${JSON.stringify(text)} for -${spec.name}: ${formatParseError(spec, "ParseBool", text, "invalid syntax")}`);
 }
 
-function numberFault({ full }: FlagSpec, parser: string, text: string, why: string): string {
-  if (full === true) return `strconv.${parser}: parsing ${JSON.stringify(text)}: ${why}`;
-  return why === "invalid syntax" ? "parse error" : why;
+function formatParseError({ full }: FlagSpec, parser: string, text: string, reason: string): string {
+  if (full === true) return `strconv.${parser}: parsing ${JSON.stringify(text)}: ${reason}`;
+  return reason === "invalid syntax" ? "parse error" : reason;
 }
 
-function integer(text: string): bigint | undefined {
+function parseInteger(text: string): bigint | undefined {
   return /^[+-]?\d+$/.test(text) ? BigInt(text.replace(/^\+/, "")) : undefined;
 }
 
-function invalid({ name }: FlagSpec, text: string, why: string): FlagError {
-  return new FlagError(`invalid value ${JSON.stringify(text)} for flag -${name}: ${why}`);
+function invalid({ name }: FlagSpec, text: string, reason: string): FlagError {
+  return new FlagError(`invalid value ${JSON.stringify(text)} for flag -${name}: ${reason}`);
 }
 
-/** Typed looks at parsed flags. */
+/** Provides typed access to parsed flags. */
 export class Flags {
   readonly rest: readonly string[];
   readonly values: ReadonlyMap<string, FlagValue>;
@@ -147,28 +155,31 @@ export class Flags {
     this.rest = rest;
   }
 
-  string(name: string, otherwise = ""): string {
+  string(name: string, fallback = ""): string {
     const value = this.values.get(name);
-    return typeof value === "string" ? value : otherwise;
+    return typeof value === "string" ? value : fallback;
   }
 
-  /** Of a flag that may be given several times, in the order given. */
+  /** Returns the values of a repeatable flag, in command-line order. */
   strings(name: string): readonly string[] {
     const value = this.values.get(name);
     return typeof value === "object" ? value : [];
   }
 
-  bool(name: string, otherwise = false): boolean {
+  bool(name: string, fallback = false): boolean {
     const value = this.values.get(name);
-    return typeof value === "boolean" ? value : otherwise;
+    return typeof value === "boolean" ? value : fallback;
   }
 
-  int(name: string, otherwise: number): number {
+  int(name: string, fallback: number): number {
     const value = this.values.get(name);
-    return typeof value === "number" ? value : otherwise;
+    return typeof value === "number" ? value : fallback;
   }
 
-  /** Of `uint` and `duration` (nanoseconds) flags; `undefined` when not given. */
+  /**
+   * Returns the value of a `uint` or `duration` (nanoseconds) flag, or `undefined` if it is not
+   * set.
+   */
   big(name: string): bigint | undefined {
     const value = this.values.get(name);
     return typeof value === "bigint" ? value : undefined;

@@ -1,7 +1,7 @@
 // Reads what the user passes to a command: files, standard input and literal arguments. Every
 // function rejects with `FileError`.
 import { readFile } from "node:fs/promises";
-import { fileError } from "../lib/util/file-error.ts";
+import { toFileError } from "../lib/util/file-error.ts";
 import { decodeText } from "../lib/util/text-file.ts";
 import type { Terminal } from "./command.ts";
 
@@ -10,7 +10,7 @@ export async function readBytes(path: string): Promise<Buffer> {
   try {
     return await readFile(path);
   } catch (error) {
-    throw fileError(error, "open", path);
+    throw toFileError(error, "open", path);
   }
 }
 
@@ -36,6 +36,6 @@ export async function readTextArgument(argument: string, terminal: Terminal): Pr
 }
 
 /** Like `readTextArgument`, without surrounding whitespace. */
-export async function secretOf(argument: string, terminal: Terminal): Promise<string> {
+export async function readSecretArgument(argument: string, terminal: Terminal): Promise<string> {
   return (await readTextArgument(argument, terminal)).trim();
 }

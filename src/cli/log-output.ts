@@ -1,21 +1,21 @@
 import type { RuntimeConfig } from "../daemon/config/index.ts";
 import type { LogLevel } from "../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../lib/util/errors.ts";
 import type { Terminal } from "./command.ts";
 import { isJournalStream, withPriority } from "./journald.ts";
 import { LogFile } from "./log-file.ts";
 import { Syslog } from "./syslog.ts";
 
 /**
- * Where the log goes: standard output, and a file when there is one. Lines are held back until `release`, so that the banner
- * comes first.
+ * Writes the log to standard output and an optional file. Standard output is buffered until
+ * `release`, so that the banner comes first.
  */
 export class LogOutput {
   readonly #terminal: Terminal;
   readonly #file: LogFile | undefined;
   readonly #isJournal: boolean;
   #syslog: Syslog | undefined;
-  #held: string[] | undefined = [];
+  #buffered: string[] | undefined = [];
 
   constructor(
     terminal: Terminal,
@@ -23,24 +23,24 @@ export class LogOutput {
   ) {
     this.#terminal = terminal;
     this.#isJournal = isJournalStream(1, terminal.env);
-    const onFault = (error: unknown): void => terminal.error(`==> Cannot write the log file: ${messageOf(error)}`);
+    const onError = (error: unknown): void => terminal.error(`==> Cannot write the log file: ${getErrorMessage(error)}`);
     const rotation = { bytes: rotateBytes, ms: rotateMs, maxFiles: rotateMaxFiles };
-    this.#file = file === "" ? undefined : new LogFile(file.endsWith("/") ? `${file}kvorum.log` : file, { onFault, rotation });
+    this.#file = file === "" ? undefined : new LogFile(file.endsWith("/") ? `${file}kvorum.log` : file, { onError, rotation });
   }
 
   readonly write = (text: string, level: LogLevel = "info"): void => {
     this.#file?.write(text);
     this.#syslog?.write(text, level);
-    const line = this.#isJournal ? withPriority(indented(text), level) : indented(text);
-    if (this.#held === undefined) this.#terminal.write(line);
-    else this.#held.push(line);
+    const line = this.#isJournal ? withPriority(indentLogLine(text), level) : indentLogLine(text);
+    if (this.#buffered === undefined) this.#terminal.write(line);
+    else this.#buffered.push(line);
   };
 
-  /** Prints what was held back; from now on lines are printed as they come. */
+  /** Prints the buffered lines and stops buffering. */
   release(): void {
-    const held = this.#held ?? [];
-    this.#held = undefined;
-    for (const text of held) this.#terminal.write(text);
+    const buffered = this.#buffered ?? [];
+    this.#buffered = undefined;
+    for (const text of buffered) this.#terminal.write(text);
   }
 
   /** Also sends the log to syslog. If that fails, reports the reason and continues without it. */
@@ -61,7 +61,7 @@ export class LogOutput {
   }
 }
 
-/** Consul sets its log in by four blanks; JSON lines stay as they are. */
-function indented(text: string): string {
+/** Indents text lines by four spaces, as Consul does. JSON lines are unchanged. */
+function indentLogLine(text: string): string {
   return text.startsWith("{") ? text : `    ${text}`;
 }

@@ -1,51 +1,54 @@
 import { KvorumError } from "../lib/util/errors.ts";
 import { runCommand, type Terminal } from "./command.ts";
-import { COMMANDS, type Group, type Leaf, type Missing } from "./commands.ts";
+import { COMMANDS, type CommandGroup, type LeafCommand, type UnimplementedCommand } from "./commands.ts";
 import { formatGroupHelp, formatOverview, suggestCommand } from "./overview.ts";
 import { hideSecrets } from "./process-list.ts";
-import { processTerminal } from "./process-terminal.ts";
-import { takeSignalsAsGo } from "./signals.ts";
+import { createProcessTerminal } from "./process-terminal.ts";
+import { installGoSignalDefaults } from "./signals.ts";
 
 const UNKNOWN_COMMAND = 127;
 
-/** Runs one command line (without the program's own name). Sets `process.exitCode`; never ends the process itself. */
+/** Runs a command line, without the program name. Sets `process.exitCode` instead of exiting. */
 export async function main(argv: readonly string[]): Promise<void> {
   hideSecrets(argv);
-  takeSignalsAsGo();
-  // to an agent it means "read the configuration anew", and must not end one that is still being loaded
+  installGoSignalDefaults();
+  // SIGHUP reloads an agent's configuration, so it must not kill an agent that is still loading.
   if (argv[0] === "agent") process.on("SIGHUP", () => undefined);
-  process.exitCode = await run(argv, processTerminal({ outlivesOutput: argv[0] === "agent" }));
+  process.exitCode = await run(argv, createProcessTerminal({ outlivesOutput: argv[0] === "agent" }));
 }
 
-/** As `main`, on any terminal; gives the exit code. Rejects only for faults of Kvorum itself. */
+/**
+ * Runs a command line on the specified terminal and returns the exit code. Rejects only on internal
+ * errors.
+ */
 export async function run(argv: readonly string[], terminal: Terminal): Promise<number> {
   if (terminal.env["COMP_LINE"]) return complete(terminal);
   const [name = "", ...args] = argv;
   const completion = /^--?autocomplete-(install|uninstall)$/.exec(name);
   if (completion !== null) return (await import("./completion/switch.ts")).switchCompletion(completion[1] === "install", terminal);
   if (/^--?(v|version)$/.test(name)) return run(["version"], terminal);
-  if (asksForHelp(name)) {
+  if (isHelpFlag(name)) {
     terminal.write(formatOverview());
     return 0;
   }
   const found = Object.hasOwn(COMMANDS, name) ? COMMANDS[name] : undefined;
-  if (found !== undefined) return descend(name, found, args, terminal);
+  if (found !== undefined) return dispatch(name, found, args, terminal);
   terminal.error(suggestCommand(name, COMMANDS) ?? formatOverview());
   return UNKNOWN_COMMAND;
 }
 
-/** A shell asks what may stand at the cursor. */
+/** Handles a shell completion request. */
 async function complete(terminal: Terminal): Promise<number> {
   const { COMP_LINE: line = "", COMP_POINT: point, KVORUM_COMP_HELP: withHelp } = terminal.env;
-  const { candidates } = await import("./completion/candidates.ts");
+  const { getCompletionCandidates: candidates } = await import("./completion/candidates.ts");
   const found = await candidates(line.slice(0, Number(point ?? line.length)));
   for (const { word, help } of found) terminal.print(withHelp ? `${word}\t${help}` : word);
   return 0;
 }
 
-async function descend(name: string, found: Leaf | Group | Missing, args: readonly string[], terminal: Terminal): Promise<number> {
+async function dispatch(name: string, found: LeafCommand | CommandGroup | UnimplementedCommand, args: readonly string[], terminal: Terminal): Promise<number> {
   if (found.kind === "missing") {
-    if (args.some(asksForHelp)) {
+    if (args.some(isHelpFlag)) {
       terminal.write(`Usage: kvorum ${name} [options] [args]\n\n  ${found.synopsis}\n\n  Kvorum does not have this command of Consul.\n`);
       return 0;
     }
@@ -55,9 +58,9 @@ async function descend(name: string, found: Leaf | Group | Missing, args: readon
   if (found.kind === "command") return runLeaf(found, args, terminal);
   const [next = "", ...rest] = args;
   const inner = Object.hasOwn(found.commands, next) ? found.commands[next] : undefined;
-  if (inner !== undefined) return descend(next, inner, rest, terminal);
+  if (inner !== undefined) return dispatch(next, inner, rest, terminal);
   const help = formatGroupHelp(found);
-  if (asksForHelp(next)) {
+  if (isHelpFlag(next)) {
     terminal.write(`${help}\n`);
     return 0;
   }
@@ -67,8 +70,8 @@ async function descend(name: string, found: Leaf | Group | Missing, args: readon
   return 1;
 }
 
-/** An operating error that the command did not put in words of its own is one line and exit code 1. */
-async function runLeaf({ load }: Leaf, args: readonly string[], terminal: Terminal): Promise<number> {
+/** Runs a command. Prints any unhandled operational error on one line and returns 1. */
+async function runLeaf({ load }: LeafCommand, args: readonly string[], terminal: Terminal): Promise<number> {
   try {
     const command = await load();
     if (!("least" in command)) return await runCommand(command, args, terminal);
@@ -87,6 +90,6 @@ function suggestOtherGroup(group: string, subcommand: string): string | undefine
   return commands?.kind === "group" && Object.hasOwn(commands.commands, subcommand) ? `Did you mean "kvorum ${other} ${subcommand}"?` : undefined;
 }
 
-function asksForHelp(word: string): boolean {
+function isHelpFlag(word: string): boolean {
   return /^--?(h|help)$/.test(word);
 }

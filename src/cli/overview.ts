@@ -1,7 +1,7 @@
 // The help texts that list commands.
-import { COMMANDS, type Group } from "./commands.ts";
-import { nearest } from "./nearest.ts";
-import { commandList } from "./usage.ts";
+import { COMMANDS, type CommandGroup } from "./commands.ts";
+import { findClosestWord } from "./nearest.ts";
+import { formatCommandList } from "./usage.ts";
 
 const SECTIONS: Readonly<Record<string, readonly string[]>> = {
   "Run a cluster": ["agent", "init", "swarm", "node", "members", "join", "leave", "force-leave"],
@@ -16,22 +16,22 @@ const SECTIONS: Readonly<Record<string, readonly string[]>> = {
 export function formatOverview(): string {
   const width = Math.max(...Object.keys(COMMANDS).map(({ length }) => length));
   const sections = Object.entries(SECTIONS).map(([title, names]) => {
-    return `${title}:\n${commandList(names.map((name) => [name.padEnd(width), COMMANDS[name]?.synopsis ?? ""]))}`;
+    return `${title}:\n${formatCommandList(names.map((name) => [name.padEnd(width), COMMANDS[name]?.synopsis ?? ""]))}`;
   });
   const usage = "Usage: kvorum [--version] [--help] <command> [<args>]";
   return `${[usage, ...sections, "Run 'kvorum <command> --help' for the options of a command."].join("\n\n")}\n`;
 }
 
-export function formatGroupHelp({ usage, help, commands }: Group): string {
-  return `Usage: kvorum ${usage}\n\n${help.replace(/^(?=.)/gm, "  ")}\n\nSubcommands:\n${commandList(listVisible(commands))}`;
+export function formatGroupHelp({ usage, help, commands }: CommandGroup): string {
+  return `Usage: kvorum ${usage}\n\n${help.replace(/^(?=.)/gm, "  ")}\n\nSubcommands:\n${formatCommandList(listVisible(commands))}`;
 }
 
 /** Returns a message that suggests the command that `word` is a typo of, if there is one. */
-export function suggestCommand(word: string, commands: Group["commands"]): string | undefined {
+export function suggestCommand(word: string, commands: CommandGroup["commands"]): string | undefined {
   const match =
     word === ""
       ? undefined
-      : nearest(
+      : findClosestWord(
           word,
           listVisible(commands).map(([name]) => name),
         );
@@ -39,7 +39,7 @@ export function suggestCommand(word: string, commands: Group["commands"]): strin
 }
 
 /** Leaves out aliases, and the commands of Consul that are not implemented. */
-function listVisible(commands: Group["commands"]): (readonly [name: string, synopsis: string])[] {
+function listVisible(commands: CommandGroup["commands"]): (readonly [name: string, synopsis: string])[] {
   return Object.entries(commands)
     .filter(([, command]) => command.kind === "group" || (command.kind === "command" && command.alias !== true))
     .map(([name, { synopsis }]) => [name, synopsis]);

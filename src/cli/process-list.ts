@@ -1,10 +1,13 @@
 import { readFileSync, writeFileSync } from "node:fs";
 
-/** Name of the main thread: what `pidof`, `killall` and `top` go by. */
+/** File that holds the main thread's name, which `pidof`, `killall` and `top` use. */
 const THREAD_NAME = "/proc/self/comm";
 const HIDDEN = "***";
 
-/** Flags with a secret for a value: those of every command, and those of some. Of `-hcl` nobody knows what is in it. */
+/**
+ * Flags with secret values, by command. The empty key applies to all commands. `-hcl` is included
+ * because it may contain secrets.
+ */
 const SECRETS: { readonly [command: string]: readonly string[] } = {
   "": ["token"],
   acl: ["secret", "kubernetes-service-account-jwt"],
@@ -12,31 +15,37 @@ const SECRETS: { readonly [command: string]: readonly string[] } = {
   keyring: ["install", "remove", "use"],
 };
 
-/** A command line with its secrets made unreadable; `undefined`: it has none. Names of files with secrets are shown. */
-export function withoutSecrets(argv: readonly string[]): readonly string[] | undefined {
+/**
+ * Returns the command line with secrets redacted, or `undefined` if it has none. File names are not
+ * redacted.
+ */
+export function redactSecretArguments(argv: readonly string[]): readonly string[] | undefined {
   const flags = new Set([...(SECRETS[""] ?? []), ...(SECRETS[argv[0] ?? ""] ?? [])]);
   const isFlag = (word: string): boolean => flags.has(word.replace(/^--?/, "")) && word.startsWith("-");
   const last = argv[0] === "acl" && argv[1] === "set-agent-token" ? argv.length - 1 : undefined;
-  const shown = argv.map((word, at) => {
+  const redacted = argv.map((word, at) => {
     if (/^(@|-|$)/.test(word) && !word.includes("=")) return word;
     if (at === last || isFlag(argv[at - 1] ?? "")) return HIDDEN;
     const [, flag = "", value = ""] = /^([^=]*)=(.*)$/s.exec(word) ?? [];
     return isFlag(flag) && !/^(@|-$|$)/.test(value) ? `${flag}=${HIDDEN}` : word;
   });
-  return shown.some((word, at) => word !== argv[at]) ? shown : undefined;
+  return redacted.some((word, at) => word !== argv[at]) ? redacted : undefined;
 }
 
-/** Takes the secrets of the command line out of the list of processes, which everybody on this machine can read. */
+/** Redacts secrets from the process title, which any local user can read. */
 export function hideSecrets(argv: readonly string[]): void {
-  const shown = withoutSecrets(argv);
-  if (shown === undefined) return;
-  const thread = threadName();
-  process.title = [process.argv0, ...process.execArgv, ...process.argv.slice(1, process.argv.length - argv.length), ...shown].join(" ");
+  const redacted = redactSecretArguments(argv);
+  if (redacted === undefined) return;
+  const thread = readThreadName();
+  process.title = [process.argv0, ...process.execArgv, ...process.argv.slice(1, process.argv.length - argv.length), ...redacted].join(" ");
   if (thread !== undefined) writeFileSync(THREAD_NAME, thread);
 }
 
-/** The title changes it too. `undefined`: this system has no such file. */
-function threadName(): string | undefined {
+/**
+ * Returns the thread name, which setting the process title overwrites. Returns `undefined` if it is
+ * unavailable.
+ */
+function readThreadName(): string | undefined {
   try {
     return readFileSync(THREAD_NAME, "utf8").trim();
   } catch {

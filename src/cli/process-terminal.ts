@@ -1,23 +1,24 @@
 import { fstatSync, writeSync } from "node:fs";
-import { fileError } from "../lib/util/file-error.ts";
+import { toFileError } from "../lib/util/file-error.ts";
 import type { InterruptSignal, Terminal } from "./command.ts";
 import { ignoresHangup } from "./signals.ts";
 
 /**
- * This process as a terminal. A reader that goes away (`kvorum kv get … | head`) ends the output quietly; output that is lost otherwise is told, and the exit
- * code is 1. An agent (`outlivesOutput`) goes on without: the terminal that it was started from is closed, or the disk of its log fills up; once there is room it
- * writes again.
+ * Creates a terminal for this process's standard streams. A closed pipe (`kvorum kv get … | head`)
+ * is ignored; other output errors are reported and set exit code 1. With `outlivesOutput`, which
+ * agents use, the process ignores output errors such as a closed terminal or a full disk, and
+ * resumes writing when space is available.
  */
-export function processTerminal({ outlivesOutput }: { readonly outlivesOutput: boolean }): Terminal {
-  let lost: unknown;
-  const errors = outputTo(2, () => undefined); // there is nobody left to tell
-  const output = outputTo(1, (error) => {
-    if (outlivesOutput || error.code === "EPIPE" || lost !== undefined) return;
-    lost = error;
-    errors(`${fileError(error, "write", "/dev/stdout").message}\n`);
+export function createProcessTerminal({ outlivesOutput }: { readonly outlivesOutput: boolean }): Terminal {
+  let outputError: unknown;
+  const errors = createWriter(2, () => undefined); // Errors on standard error cannot be reported.
+  const output = createWriter(1, (error) => {
+    if (outlivesOutput || error.code === "EPIPE" || outputError !== undefined) return;
+    outputError = error;
+    errors(`${toFileError(error, "write", "/dev/stdout").message}\n`);
   });
   process.on("exit", () => {
-    if (lost !== undefined) process.exitCode ||= 1;
+    if (outputError !== undefined) process.exitCode ||= 1;
   });
   return {
     env: process.env,
@@ -44,11 +45,14 @@ export function processTerminal({ outlivesOutput }: { readonly outlivesOutput: b
 
 type Write = (text: string | Uint8Array) => void;
 
-/** A stream of Node is finished after its first error, so files are written without one. */
-function outputTo(fd: 1 | 2, onLost: (error: NodeJS.ErrnoException) => void): Write {
-  if (isFile(fd)) return (text) => writeWhole(fd, text, onLost);
+/**
+ * Returns a writer for a file descriptor. Regular files are written directly, because a Node stream
+ * is unusable after its first error.
+ */
+function createWriter(fd: 1 | 2, onError: (error: NodeJS.ErrnoException) => void): Write {
+  if (isFile(fd)) return (text) => writeFully(fd, text, onError);
   const stream = fd === 1 ? process.stdout : process.stderr;
-  stream.on("error", onLost);
+  stream.on("error", onError);
   return (text) => void stream.write(text);
 }
 
@@ -56,15 +60,15 @@ function isFile(fd: number): boolean {
   try {
     return fstatSync(fd).isFile();
   } catch {
-    return false; // closed: the stream knows what to do with that
+    return false; // The descriptor is closed; let the stream handle that.
   }
 }
 
-function writeWhole(fd: number, text: string | Uint8Array, onLost: (error: NodeJS.ErrnoException) => void): void {
+function writeFully(fd: number, text: string | Uint8Array, onError: (error: NodeJS.ErrnoException) => void): void {
   let rest = Buffer.from(text);
   try {
     while (rest.length > 0) rest = rest.subarray(writeSync(fd, rest));
   } catch (error) {
-    onLost(error as NodeJS.ErrnoException);
+    onError(error as NodeJS.ErrnoException);
   }
 }

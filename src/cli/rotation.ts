@@ -1,18 +1,24 @@
 import { readdir, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, extname, join } from "node:path";
 
-/** When a new file is begun, and what becomes of the old ones. */
+/** Controls when a log file is rotated and how many old files are kept. */
 export interface RotationRules {
-  /** From this size on; 0: whatever its size. */
+  /** Size at which the file is rotated, or 0 for no limit. */
   readonly bytes: number;
-  /** From this age on; 0: whatever its age. */
+  /** Age at which the file is rotated, or 0 for no limit. */
   readonly ms: number;
-  /** Old files to keep; 0: all of them, -1: none. Consul docs, `log_rotate_max_files`. */
+  /**
+   * Number of rotated files to keep: 0 for all, -1 for none. Matches Consul's
+   * `log_rotate_max_files`.
+   */
   readonly maxFiles: number;
 }
 
-/** Renames a file that is appended to when it is large or old enough. The current file keeps its name, so that others can follow it. */
-export class Rotation {
+/**
+ * Rotates a log file by size or age. The active file keeps its name, so that other tools can tail
+ * it.
+ */
+export class LogRotation {
   readonly #path: string;
   readonly #rules: RotationRules;
   readonly #now: () => number;
@@ -24,28 +30,30 @@ export class Rotation {
     this.#now = now;
   }
 
-  /** To be called before each write of `bytes`, while the file is closed. */
-  async before(bytes: number): Promise<void> {
-    this.#current ??= await this.#look();
+  /** Rotates the file if it is due. Call it before each write, while the file is closed. */
+  async beforeWrite(bytes: number): Promise<void> {
+    this.#current ??= await this.#statCurrent();
     const { since, bytes: written } = this.#current;
     const { bytes: maxBytes, ms } = this.#rules;
     const isDue = (maxBytes > 0 && written >= maxBytes) || (ms > 0 && this.#now() - since >= ms);
     if (isDue && written > 0) {
-      await rename(this.#path, this.#oldName(since));
+      await rename(this.#path, this.#getRotatedName(since));
       this.#current = { since: this.#now(), bytes: 0 };
       await this.#removeOldest();
     }
     this.#current.bytes += bytes;
   }
 
-  async #look(): Promise<{ readonly since: number; bytes: number }> {
+  async #statCurrent(): Promise<{ readonly since: number; bytes: number }> {
     const found = await stat(this.#path).catch(() => undefined);
-    // Some file systems do not know when a file was made.
+    // Some file systems do not record the creation time.
     return found === undefined ? { since: this.#now(), bytes: 0 } : { since: found.birthtimeMs || found.mtimeMs, bytes: found.size };
   }
 
-  /** `agent.log` of some moment becomes `agent-NANOSECONDS.log`, as in Consul. */
-  #oldName(since: number): string {
+  /**
+   * Returns the name of a rotated file. As in Consul, `agent.log` becomes `agent-NANOSECONDS.log`.
+   */
+  #getRotatedName(since: number): string {
     const extension = extname(this.#path);
     return `${this.#path.slice(0, this.#path.length - extension.length)}-${BigInt(Math.round(since * 1000)) * 1000n}${extension}`;
   }
@@ -53,12 +61,12 @@ export class Rotation {
   async #removeOldest(): Promise<void> {
     const { maxFiles } = this.#rules;
     if (maxFiles === 0) return;
-    const folder = dirname(this.#path);
+    const directory = dirname(this.#path);
     const extension = extname(this.#path);
-    const beginning = `${basename(this.#path, extension)}-`;
+    const prefix = `${basename(this.#path, extension)}-`;
     const isOld = (name: string): boolean =>
-      name.startsWith(beginning) && name.endsWith(extension) && /^\d+$/.test(name.slice(beginning.length, name.length - extension.length));
-    const old = (await readdir(folder)).filter(isOld).sort();
-    for (const name of old.slice(0, old.length - Math.max(maxFiles, 0))) await rm(join(folder, name), { force: true });
+      name.startsWith(prefix) && name.endsWith(extension) && /^\d+$/.test(name.slice(prefix.length, name.length - extension.length));
+    const old = (await readdir(directory)).filter(isOld).sort();
+    for (const name of old.slice(0, old.length - Math.max(maxFiles, 0))) await rm(join(directory, name), { force: true });
   }
 }

@@ -1,6 +1,6 @@
 import { spawn } from "node:child_process";
 import { openUnixDatagramSocket } from "../lib/platform/index.ts";
-import { passBugs } from "../lib/util/assert.ts";
+import { crashOnBug } from "../lib/util/assert.ts";
 
 /**
  * Reports the state of this process to systemd if a unit of `Type=notify` started it (sd_notify).
@@ -10,43 +10,46 @@ import { passBugs } from "../lib/util/assert.ts";
  */
 export class ServiceManager {
   readonly #env: NodeJS.ProcessEnv | undefined;
-  readonly #failed: (error: unknown) => void;
+  readonly #onError: (error: unknown) => void;
   #stopping = false;
-  /** What is said comes in this order. */
-  #said: Promise<void> = Promise.resolve();
+  /** Chain of pending notifications, which keeps them in order. */
+  #pending: Promise<void> = Promise.resolve();
 
-  /** Takes what concerns this process alone out of `env`: a program that it starts must not speak in its place. */
-  constructor(env: NodeJS.ProcessEnv, failed: (error: unknown) => void) {
+  /**
+   * Removes the systemd variables from `env`, so that child processes cannot send notifications for
+   * this process.
+   */
+  constructor(env: NodeJS.ProcessEnv, onError: (error: unknown) => void) {
     this.#env = env["NOTIFY_SOCKET"] ? { PATH: env["PATH"], NOTIFY_SOCKET: env["NOTIFY_SOCKET"] } : undefined;
-    this.#failed = failed;
+    this.#onError = onError;
     for (const name of ["NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID"]) delete env[name];
   }
 
   ready(): void {
-    this.#tell("READY=1");
+    this.#send("READY=1");
   }
 
-  /** The configuration is read anew until what is given back is disposed. */
+  /** Reports that a reload is in progress until the result is disposed. */
   reloading(): Disposable {
-    this.#tell("RELOADING=1", `MONOTONIC_USEC=${process.hrtime.bigint() / 1000n}`);
+    this.#send("RELOADING=1", `MONOTONIC_USEC=${process.hrtime.bigint() / 1000n}`);
     return { [Symbol.dispose]: () => this.ready() };
   }
 
-  /** Once is enough. */
+  /** Reports that the process is stopping. Later calls have no effect. */
   stopping(): void {
-    if (!this.#stopping) this.#tell("STOPPING=1");
+    if (!this.#stopping) this.#send("STOPPING=1");
     this.#stopping = true;
   }
 
-  /** Resolves when all has been said. */
+  /** Resolves when all notifications have been sent. */
   get done(): Promise<void> {
-    return this.#said;
+    return this.#pending;
   }
 
-  #tell(...lines: readonly string[]): void {
+  #send(...lines: readonly string[]): void {
     const env = this.#env;
     if (env === undefined) return;
-    this.#said = this.#said.then(() => notify(lines, env)).catch(this.#failed);
+    this.#pending = this.#pending.then(() => notify(lines, env)).catch(this.#onError);
   }
 }
 
@@ -55,12 +58,12 @@ async function notify(lines: readonly string[], env: NodeJS.ProcessEnv): Promise
     using socket = await openUnixDatagramSocket(env["NOTIFY_SOCKET"]?.replace(/^@/, "\0") ?? "");
     if (socket.send(Buffer.from(lines.join("\n"))) === undefined) return;
   } catch (error) {
-    passBugs(error);
+    crashOnBug(error);
   }
-  await byProgram(lines, env);
+  await runSystemdNotify(lines, env);
 }
 
-function byProgram(lines: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
+function runSystemdNotify(lines: readonly string[], env: NodeJS.ProcessEnv): Promise<void> {
   return new Promise((resolve, reject) => {
     const child = spawn("systemd-notify", lines, { env, stdio: "ignore" });
     child.on("error", reject);

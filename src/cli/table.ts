@@ -1,7 +1,10 @@
 import { escapeText } from "./escape.ts";
 
-/** Rows as columns, two blanks between; nothing after the last text of a line. As Consul prints its lists. */
-export function columns(rawRows: readonly (readonly string[])[], gap = 2): string {
+/**
+ * Formats a table as Consul does, with two spaces between columns by default and no trailing
+ * whitespace.
+ */
+export function formatColumns(rawRows: readonly (readonly string[])[], gap = 2): string {
   const rows = rawRows.map((row) => row.map(escapeText));
   const widths: number[] = [];
   for (const row of rows) for (const [at, cell] of row.entries()) widths[at] = Math.max(widths[at] ?? 0, [...cell].length);

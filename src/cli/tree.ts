@@ -1,34 +1,34 @@
 import type { Command } from "./command.ts";
 import type { DockerCommand } from "./docker/command.ts";
 
-/** A command of the command line; loaded when it is called, so that a small one starts without the code of the large ones. */
-export interface Leaf {
+/** An executable command. It is loaded on demand to keep startup fast. */
+export interface LeafCommand {
   readonly kind: "command";
   readonly synopsis: string;
   readonly load: () => Promise<Command | DockerCommand>;
-  /** Another name for a command beside it: it works, and no list shows it. */
+  /** Whether this is an alias of a sibling command. Aliases are hidden from help. */
   readonly alias?: boolean;
 }
 
-/** A command with commands of its own. */
-export interface Group {
+/** A command that has subcommands. */
+export interface CommandGroup {
   readonly kind: "group";
   readonly synopsis: string;
   readonly usage: string;
   readonly help: string;
-  readonly commands: Readonly<Record<string, Leaf | Group | Missing>>;
+  readonly commands: Readonly<Record<string, LeafCommand | CommandGroup | UnimplementedCommand>>;
 }
 
-/** A command of Consul that Kvorum does not have. */
-export interface Missing {
+/** A Consul command that Kvorum does not implement. */
+export interface UnimplementedCommand {
   readonly kind: "missing";
   readonly synopsis: string;
 }
 
-export function leaf(synopsis: string, load: Leaf["load"]): Leaf {
+export function leaf(synopsis: string, load: LeafCommand["load"]): LeafCommand {
   return { kind: "command", synopsis, load };
 }
 
-export function missing(synopsis: string): Missing {
+export function unimplemented(synopsis: string): UnimplementedCommand {
   return { kind: "missing", synopsis };
 }

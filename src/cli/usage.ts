@@ -2,17 +2,17 @@ import type { FlagSpec } from "./flags.ts";
 
 const WIDTH = 72;
 
-/** The help of one command: how it is called, what it does, its options. The layout is that of Consul's help. */
-export function commandHelp(usage: string, text: string, groups: readonly { readonly title: string; readonly flags: readonly FlagSpec[] }[]): string {
+/** Formats a command's usage, description and options in Consul's help layout. */
+export function formatHelpText(usage: string, text: string, groups: readonly { readonly title: string; readonly flags: readonly FlagSpec[] }[]): string {
   const parts = [`Usage: kvorum ${usage}`, indent(text.trim())];
   for (const { title, flags } of groups) {
-    if (flags.length > 0) parts.push(title, flags.map(flagHelp).join("\n\n"));
+    if (flags.length > 0) parts.push(title, flags.map(formatFlagHelp).join("\n\n"));
   }
   return `${parts.join("\n\n")}\n`;
 }
 
-/** The list of flags as Go prints it after a wrong one. */
-export function flagList(specs: readonly FlagSpec[]): string {
+/** Formats the flag list that Go prints after a flag error. */
+export function formatFlagList(specs: readonly FlagSpec[]): string {
   const lines = [...specs].sort(byName).map((spec) => {
     const value = placeholder(spec);
     return `  -${spec.name}${value === "" ? "" : ` ${value}`}\n    \t${spec.help}`;
@@ -20,8 +20,8 @@ export function flagList(specs: readonly FlagSpec[]): string {
   return ["Usage:", ...lines].join("\n");
 }
 
-/** Lines of `name    synopsis` with the synopses in one column. */
-export function commandList(commands: readonly (readonly [name: string, synopsis: string])[]): string {
+/** Formats `name    synopsis` lines with the synopses aligned. */
+export function formatCommandList(commands: readonly (readonly [name: string, synopsis: string])[]): string {
   const width = Math.max(...commands.map(([name]) => name.length));
   return commands.map(([name, synopsis]) => `    ${name.padEnd(width)}    ${synopsis}`).join("\n");
 }
@@ -31,9 +31,9 @@ export function byName(a: FlagSpec, b: FlagSpec): number {
   return a.name < b.name ? -1 : 1;
 }
 
-function flagHelp(spec: FlagSpec): string {
+function formatFlagHelp(spec: FlagSpec): string {
   const value = placeholder(spec);
-  return `  -${spec.name}${value === "" ? "" : `=<${value}>`}\n${wrapped(spec.help, WIDTH - 5)
+  return `  -${spec.name}${value === "" ? "" : `=<${value}>`}\n${wrapText(spec.help, WIDTH - 5)
     .map((line) => `     ${line}`)
     .join("\n")}`;
 }
@@ -48,13 +48,13 @@ const PLACEHOLDERS: Readonly<Record<FlagSpec["kind"], string>> = {
   duration: "duration",
 };
 
-/** What stands for the value of a flag; nothing for one that takes none. */
+/** Returns the placeholder for a flag's value, or an empty string if it takes none. */
 export function placeholder({ kind, value }: FlagSpec): string {
   if (kind !== "bool" && value !== undefined) return value;
   return PLACEHOLDERS[kind];
 }
 
-export function wrapped(text: string, width: number): readonly string[] {
+export function wrapText(text: string, width: number): readonly string[] {
   const lines: string[] = [];
   let line = "";
   for (const word of text.split(/\s+/)) {

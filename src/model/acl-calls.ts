@@ -1,21 +1,24 @@
 import type { AclAuthMethodRow, AclBindingRuleRow, AclLink, AclPolicyRow, AclRows, AclTable, NodeIdentity, ServiceIdentity } from "./acl.ts";
 import type { Unstored } from "./changes.ts";
 
-/** Which rows are asked for. `policy`, `role` and `method`: rows that name this one. */
+/**
+ * Selects rows from an ACL table. `policy`, `role` and `method` select the rows that reference that
+ * object.
+ */
 export interface AclQuery {
   readonly table: AclTable;
   readonly by: "all" | "id" | "name" | "policy" | "role" | "method";
-  /** Empty for `all`. */
+  /** The value to match. Empty for `all`. */
   readonly of: string;
 }
 
-/** Rows of the table that was asked for, and how the policies and roles are called that they name. */
-export interface AclFound {
+/** The matching rows, and the names of the policies and roles that they reference. */
+export interface AclQueryResult {
   readonly rows: { readonly [T in AclTable]?: readonly AclRows[T][] };
   readonly names: Readonly<Record<string, string>>;
 }
 
-/** A policy or role as a request names it: by its id, or else by its name. */
+/** A reference to a policy or role in a request, by ID or, if that is empty, by name. */
 export interface AclLinkInput extends AclLink {
   readonly name: string;
 }
@@ -25,16 +28,16 @@ export interface GrantsInput {
   readonly nodeIdentities: readonly NodeIdentity[];
 }
 
-/** A token to write; both ids empty: a new one. */
+/** A token to write. If both IDs are empty, a new token is created. */
 export interface AclTokenInput extends GrantsInput {
   readonly accessorId: string;
   readonly secretId: string;
   readonly description: string;
   readonly roles: readonly AclLinkInput[];
   readonly local: boolean;
-  /** Milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly expiresAt: number | undefined;
-  /** From now on, in nanoseconds; 0: not said. */
+  /** Lifetime from now in nanoseconds, or 0 if unset. */
   readonly expirationTtlNs: number;
 }
 export interface AclRoleInput extends GrantsInput {
@@ -42,7 +45,7 @@ export interface AclRoleInput extends GrantsInput {
   readonly name: string;
   readonly description: string;
 }
-/** A token as it was before Consul 1.4: its id is the secret. */
+/** A legacy token from before Consul 1.4, whose ID is its secret. */
 export interface LegacyTokenInput {
   readonly id: string;
   readonly name: string;
@@ -50,10 +53,13 @@ export interface LegacyTokenInput {
   readonly rules: string;
 }
 
-/** `bindType` is as it was said. */
+/** A binding rule whose `bindType` has not been validated yet. */
 export type BindingRuleInput = Omit<Unstored<AclBindingRuleRow>, "bindType"> & { readonly bindType: string };
 
-/** What is to be written. `isNew`: it must not be there yet. Where the id says which row, the others of its fields are replaced. */
+/**
+ * An ACL write request. `isNew` requires that the row does not exist yet. If the ID matches an
+ * existing row, its other fields are replaced.
+ */
 export type AclWrite =
   | { readonly kind: "token"; readonly isNew: boolean; readonly token: AclTokenInput }
   | { readonly kind: "token-clone"; readonly accessorId: string; readonly description: string }
@@ -64,24 +70,30 @@ export type AclWrite =
   | { readonly kind: "legacy"; readonly token: LegacyTokenInput }
   | { readonly kind: "legacy-clone"; readonly secretId: string };
 
-/** What a token may do, for agents that have no state of their own. */
+/** A token's resolved permissions, for agents that do not hold the ACL state. */
 export interface TokenGrants {
   readonly accessorId: string;
   readonly isManagement: boolean;
-  /** Of its policies, and its own where it has any; valid in the datacenter that answers. */
+  /**
+   * Rules from the token's policies and any embedded rules, limited to those valid in the
+   * responding datacenter.
+   */
   readonly rules: readonly string[];
   readonly services: readonly string[];
   readonly nodes: readonly string[];
-  /** Milliseconds since 1970; `undefined`: never. */
+  /** Unix time in milliseconds, or `undefined` if the token never expires. */
   readonly expiresAt: number | undefined;
 }
 
-/** How the copy of the primary datacenter's policies, roles and tokens fares. Times in milliseconds since 1970; 0: never. */
+/**
+ * Status of the replication of policies, roles and tokens from the primary datacenter. Times are
+ * Unix milliseconds, or 0 for never.
+ */
 export interface AclReplication {
-  /** The primary datacenter; empty: nothing is copied. */
+  /** The primary datacenter, or empty if replication is disabled. */
   readonly source: string;
   readonly running: boolean;
-  /** Of the primary, up to which each is the same here. */
+  /** The primary's index up to which each kind of object has been replicated. */
   readonly indexes: { readonly policies: number; readonly roles: number; readonly tokens: number };
   readonly lastSuccess: number;
   readonly lastError: number;

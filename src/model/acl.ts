@@ -1,12 +1,12 @@
 import type { ChangeOf, ObjectRow } from "./changes.ts";
 
-/** Names another row; where one is shown, its present name stands beside the id. */
+/** A reference to another row. API responses add that row's current name. */
 export interface AclLink {
   readonly id: string;
 }
 export interface ServiceIdentity {
   readonly serviceName: string;
-  /** Empty: all of them. */
+  /** An empty list means all datacenters. */
   readonly datacenters: readonly string[];
 }
 export interface NodeIdentity {
@@ -14,36 +14,45 @@ export interface NodeIdentity {
   readonly datacenter: string;
 }
 
-/** What a token or a role grants. */
+/** The permissions that a token or role grants. */
 export interface Grants {
   readonly policies: readonly AclLink[];
   readonly serviceIdentities: readonly ServiceIdentity[];
   readonly nodeIdentities: readonly NodeIdentity[];
 }
 
-/** `id` is the accessor, by which a token is managed; the secret is what its holder shows. */
+/**
+ * An ACL token. `id` is the accessor ID, used to manage the token. Clients authenticate with
+ * `secretId`.
+ */
 export interface AclTokenRow extends ObjectRow, Grants {
   readonly secretId: string;
   readonly description: string;
   readonly roles: readonly AclLink[];
   readonly local: boolean;
-  /** By which method somebody logged in; empty for tokens made by hand. */
+  /** The auth method whose login created the token, or empty if it was created directly. */
   readonly authMethod: string;
-  /** Milliseconds since 1970; `undefined`: never. */
+  /** Unix time in milliseconds, or `undefined` if the token never expires. */
   readonly expiresAt: number | undefined;
-  /** Of tokens as they were before Consul 1.4: `client` with rules of its own, or `management`; empty for others. */
+  /**
+   * Type of a legacy (before Consul 1.4) token: `client`, which has embedded rules, or
+   * `management`. Empty for other tokens.
+   */
   readonly legacyType: "" | "client" | "management";
   readonly legacyRules: string;
-  /** The node of the swarm whose agent got it when it joined: it is removed with the node. */
+  /**
+   * The swarm node whose agent received this token when it joined. The token is deleted with the
+   * node.
+   */
   readonly swarmNode?: string;
 }
 
 export interface AclPolicyRow extends ObjectRow {
   readonly name: string;
   readonly description: string;
-  /** As they were given, in HCL or JSON. */
+  /** The rules as submitted, in HCL or JSON. */
   readonly rules: string;
-  /** Empty: valid in all. */
+  /** Datacenters in which the policy is valid. An empty list means all. */
   readonly datacenters: readonly string[];
 }
 
@@ -52,15 +61,15 @@ export interface AclRoleRow extends ObjectRow, Grants {
   readonly description: string;
 }
 
-/** `id` is its name. */
+/** An auth method. `id` is its name. */
 export interface AclAuthMethodRow extends ObjectRow {
   readonly type: string;
   readonly displayName: string;
   readonly description: string;
-  /** 0: tokens do not expire. */
+  /** Lifetime of issued tokens, or 0 if they do not expire. */
   readonly maxTokenTtlNs: number;
   readonly tokenLocality: string;
-  /** Settings of its type, as they were given. */
+  /** Type-specific configuration, as submitted. */
   readonly config: Readonly<Record<string, unknown>>;
 }
 
@@ -82,8 +91,8 @@ export interface AclRows {
 export type AclTable = keyof AclRows;
 export type AclChange = ChangeOf<AclRows>;
 
-/** Ids that Consul gives to what is always there. */
+/** Consul's fixed IDs for the built-in policy and token. */
 export const MANAGEMENT_POLICY_ID = "00000000-0000-0000-0000-000000000001";
 export const ANONYMOUS_TOKEN_ID = "00000000-0000-0000-0000-000000000002";
-/** The secret of those who show none. */
+/** Secret of the anonymous token, which applies to requests without a token. */
 export const ANONYMOUS_SECRET = "anonymous";

@@ -1,26 +1,28 @@
 import type { JsonObject } from "../lib/util/json.ts";
 import type { Check, ServiceInstance } from "./catalog.ts";
 
-/** What a check does and how; empty and 0 stand for "not said". Consul api-docs, agent: register check. */
+/**
+ * A health check definition, as in Consul's check registration API. Empty strings and 0 mean unset.
+ */
 export interface CheckDefinition {
-  /** Of a check within a service: its `CheckID`. */
+  /** For a check nested in a service, this is its `CheckID`. */
   readonly id: string;
   readonly name: string;
   readonly notes: string;
   readonly serviceId: string;
   readonly token: string;
-  /** What it is before the first run. */
+  /** Initial status, before the first run. */
   readonly status: string;
-  /** A program and its arguments. */
+  /** Command and arguments of a script check. */
   readonly args: readonly string[];
-  /** A URL. */
+  /** URL of an HTTP check. */
   readonly http: string;
   readonly header: Readonly<Record<string, readonly string[]>>;
   readonly method: string;
   readonly body: string;
-  /** `host:port`. */
+  /** `host:port` of a TCP check. */
   readonly tcp: string;
-  /** `host:port`, then a slash and the name of a service where one is meant. */
+  /** `host:port` of a gRPC check, optionally followed by `/service`. */
   readonly grpc: string;
   readonly grpcUseTls: boolean;
   readonly tlsSkipVerify: boolean;
@@ -34,11 +36,11 @@ export interface CheckDefinition {
   readonly successBeforePassing: number;
   readonly failuresBeforeCritical: number;
   readonly deregisterCriticalServiceAfterMs: number;
-  /** 0: the agent's own bound. */
+  /** Maximum output size, or 0 to use the agent's limit. */
   readonly outputMaxBytes: number;
 }
 
-/** A service to be registered with an agent. Consul api-docs, agent: register service. */
+/** A service to register with an agent, as in Consul's service registration API. */
 export interface ServiceDefinition {
   readonly kind: string;
   readonly id: string;
@@ -48,25 +50,28 @@ export interface ServiceDefinition {
   readonly taggedAddresses: ServiceInstance["taggedAddresses"];
   readonly meta: ServiceInstance["meta"];
   readonly port: number;
-  /** A unix socket in place of address and port; empty: none. Of Kvorum and newer Consul, 1.8.7 has no such field. */
+  /**
+   * Path of a Unix socket to use instead of an address and port, or empty. Consul added this field
+   * after 1.8.7.
+   */
   readonly socketPath: string;
   readonly weights: ServiceInstance["weights"] | undefined;
   readonly token: string;
   readonly enableTagOverride: boolean;
-  /** Settings of a Connect proxy, as `model/json` lays them out. */
+  /** Connect proxy settings, in normalized Consul JSON. */
   readonly proxy: JsonObject | undefined;
   readonly connect: { readonly native: boolean; readonly sidecar: ServiceDefinition | undefined } | undefined;
   readonly checks: readonly CheckDefinition[];
 }
 
-/** A service as its agent holds it. */
+/** A service in the agent's local state. */
 export type LocalService = Omit<ServiceInstance, "createIndex" | "modifyIndex">;
-/** A check as its agent holds it. */
+/** A check in the agent's local state. */
 export type LocalCheck = Omit<Check, "createIndex" | "modifyIndex">;
 
-/** A change of a check's status, with what was said then. */
+/** A change of a check's status, with the output at that time. */
 export interface CheckTransition {
-  /** Milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly at: number;
   readonly from: string;
   readonly to: string;

@@ -1,11 +1,17 @@
-/** `passing`, `warning` or `critical`; the catalog takes any other word as well and treats it as none of them. */
+/**
+ * `passing`, `warning` or `critical`. The catalog also accepts other strings, which match none of
+ * these states.
+ */
 export type CheckStatus = string;
-/** Empty, `connect-proxy`, `mesh-gateway`, `terminating-gateway`, `ingress-gateway`; the catalog takes any other word as well. */
+/**
+ * Empty, `connect-proxy`, `mesh-gateway`, `terminating-gateway` or `ingress-gateway`. The catalog
+ * also accepts other strings.
+ */
 export type ServiceKind = string;
 
-/** A node of the catalog. Names are matched without case. */
+/** A node in the catalog. Node names are case-insensitive. */
 export interface CatalogNode {
-  /** UUID text; empty for nodes registered without one. */
+  /** A UUID, or empty if the node was registered without one. */
   readonly id: string;
   readonly node: string;
   readonly address: string;
@@ -16,7 +22,10 @@ export interface CatalogNode {
   readonly modifyIndex: number;
 }
 
-/** One instance of a service on a node; `undefined` parts print as `null`. Proxy and Connect settings are kept as given. */
+/**
+ * An instance of a service on a node. `undefined` fields are encoded as `null`. Proxy and Connect
+ * settings are stored as submitted.
+ */
 export interface ServiceInstance {
   readonly node: string;
   readonly id: string;
@@ -30,15 +39,15 @@ export interface ServiceInstance {
   readonly socketPath?: string;
   readonly weights: { readonly passing: number; readonly warning: number };
   readonly enableTagOverride: boolean;
-  /** Consul's JSON for `Proxy`, decoded but not looked into; `undefined`: the empty settings. */
+  /** Consul's `Proxy` JSON, treated as opaque. `undefined` means empty settings. */
   readonly proxy: unknown;
-  /** Consul's JSON for `Connect`, likewise. */
+  /** Consul's `Connect` JSON, treated as opaque. `undefined` means empty settings. */
   readonly connect: unknown;
   readonly createIndex: number;
   readonly modifyIndex: number;
 }
 
-/** A check of a node (empty `serviceId`) or of a service on it. */
+/** A health check for a service, or for the node itself if `serviceId` is empty. */
 export interface Check {
   readonly node: string;
   readonly checkId: string;
@@ -50,7 +59,7 @@ export interface Check {
   readonly serviceName: string;
   readonly serviceTags: readonly string[];
   readonly type: string;
-  /** Consul's JSON for `Definition`, decoded but not looked into; `undefined`: the empty one. */
+  /** Consul's `Definition` JSON, treated as opaque. `undefined` means an empty definition. */
   readonly definition: unknown;
   readonly createIndex: number;
   readonly modifyIndex: number;
@@ -65,10 +74,10 @@ export interface CheckedInstance extends ServiceWithNode {
   readonly checks: readonly Check[];
 }
 
-/** What a registration brings; any part may be missing but the node. */
+/** A catalog registration. Only the node is required. */
 export interface Registration {
   readonly node: Omit<CatalogNode, "createIndex" | "modifyIndex">;
-  /** Leave address, meta and so on of a node that exists as they are. */
+  /** If the node already exists, leaves its address, metadata and other fields unchanged. */
   readonly skipNodeUpdate: boolean;
   readonly service: Omit<ServiceInstance, "createIndex" | "modifyIndex"> | undefined;
   readonly checks: readonly Omit<Check, "createIndex" | "modifyIndex">[];

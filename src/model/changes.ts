@@ -1,19 +1,20 @@
-/** What the rows of the generic tables have in common. Times are milliseconds since 1970. */
+/** Fields shared by all rows of the generic tables. Times are Unix milliseconds. */
 export interface ObjectRow {
   readonly id: string;
-  /** Index of the entry that made it. */
+  /** Index of the log entry that created the row. */
   readonly createIndex: number;
-  /** Index of the last change: a writer names the one it saw. */
+  /** Index of the last change, used for optimistic concurrency control. */
   readonly modifyIndex: number;
   readonly createdAt: number;
   readonly updatedAt: number;
 }
 
-/** A row without what the store sets. */
+/** A row without the fields that the store assigns. */
 export type Unstored<Row> = Omit<Row, "createIndex" | "modifyIndex" | "createdAt" | "updatedAt">;
 
 /**
- * One change of a batch. `seen` is the `modifyIndex` the writer made its decision on: 0 when the row must not be there yet, `undefined` to write anyway.
+ * One change in a batch. `seen` is the expected `modifyIndex`: 0 if the row must not exist, or
+ * `undefined` for an unconditional write.
  */
 export type ChangeOf<Rows> = { readonly [T in keyof Rows]: PutChange<T, Rows[T]> }[keyof Rows] | DeleteChange<keyof Rows>;
 export interface PutChange<Table, Row> {
@@ -27,14 +28,20 @@ export interface DeleteChange<Table> {
   readonly delete: string;
 }
 
-/** What became of a batch: the index it was written at, and the changes that were not (all of them, where the batch is whole or nothing). */
-export interface Written {
+/**
+ * The result of a batch: its log index and the conflicting changes. In an atomic batch, any
+ * conflict prevents all changes.
+ */
+export interface BatchWriteResult {
   readonly index: number;
   readonly conflicts: readonly Conflict[];
 }
 export interface Conflict {
-  /** Its place in the batch. */
+  /** Position of the change in the batch. */
   readonly at: number;
-  /** `stale`: somebody changed the row since; `missing`: it is gone; `exists`: it is there already; `name`: another row has its name. */
+  /**
+   * `stale`: the row has been modified. `missing`: the row does not exist. `exists`: the row
+   * already exists. `name`: another row has the same name.
+   */
   readonly why: "stale" | "missing" | "exists" | "name";
 }

@@ -1,17 +1,17 @@
 import type { Coordinate } from "../lib/util/network-coordinate.ts";
 
-/** Where a node is in the network, as it said itself. Consul api-docs, coordinate. */
+/** A node's self-reported network coordinate. */
 export interface NodeCoordinate {
   readonly node: string;
-  /** Empty: the one segment that everybody is in. */
+  /** Empty for the default segment, which contains all nodes. */
   readonly segment: string;
   readonly coord: Coordinate;
 }
 
-/** The servers of a datacenter in the WAN pool, with their coordinates there. */
+/** A datacenter's servers and their coordinates in the WAN pool. */
 export interface DatacenterCoordinates {
   readonly datacenter: string;
-  /** `wan`, or the id of an area, which only Consul's enterprise edition has. */
+  /** `wan`, or the ID of a network area (Consul Enterprise only). */
   readonly areaId: string;
   readonly coordinates: readonly NodeCoordinate[];
 }

@@ -2,70 +2,73 @@ import type { CatalogNode, Check, CheckedInstance, ServiceInstance } from "./cat
 import type { PreparedQuery } from "./operator.ts";
 import type { ReadMeta } from "./options.ts";
 
-/** A node with all on it, as the page's own reads give it. */
-export interface NodeWithAll {
+/** A node with all of its services and checks, as returned by the web UI's endpoints. */
+export interface CatalogNodeDetails {
   readonly node: CatalogNode;
   readonly services: readonly ServiceInstance[];
   readonly checks: readonly Check[];
 }
 
-/** What instances of all services are sorted by; those that are equal by name of service, node and id. */
+/** Sort key for the list of all service instances. Ties are broken by service name, node and ID. */
 export type InstanceOrder = "service" | "node" | "status";
 
-/** Which instances of all services are wanted, and which page of them. */
+/** Filter and pagination options for listing the instances of all services. */
 export interface InstanceQuery {
-  /** An instance must have all of them, in any case. */
+  /** Tags that an instance must all have, compared case-insensitively. */
   readonly tags: readonly string[];
   readonly nodeMeta: Readonly<Record<string, string>>;
-  /** Only those all of whose checks pass. */
+  /** Returns only instances whose checks are all passing. */
   readonly onlyPassing: boolean;
   readonly order: InstanceOrder;
   readonly descending: boolean;
-  /** How many at most; 0: all. */
+  /** Maximum number of results, or 0 for no limit. */
   readonly limit: number;
-  /** The `next` of the page before; empty: the first. */
+  /** The `next` cursor of the previous page, or empty for the first page. */
   readonly after: string;
 }
 
 /** A page of the instances of all services. */
 export interface InstancePage {
   readonly instances: readonly CheckedInstance[];
-  /** How many there are on all pages. */
+  /** Total number of instances across all pages. */
   readonly total: number;
-  /** Where the next page begins; empty: there is none. */
+  /** Cursor for the next page, or empty on the last page. */
   readonly next: string;
 }
 
-/** From where a prepared query is asked. */
+/** The origin of a prepared query request. */
 export interface QuerySource {
-  /** A node to sort by distance from; empty: what the query says. */
+  /** Node to sort results by distance from. If empty, the query's own setting applies. */
   readonly near: string;
-  /** The client's address, for `near` as `_ip`. */
+  /** The client's address, used when `near` is `_ip`. */
   readonly ip: string;
-  /** The agent that was asked, for `near` as `_agent`. */
+  /** The agent that received the request, used when `near` is `_agent`. */
   readonly agent: string;
-  /** Its datacenter. */
+  /** That agent's datacenter. */
   readonly datacenter: string;
 }
 
-/** Instances that a prepared query found. Consul api-docs, execute prepared query. */
-export interface QueryFound {
+/** The instances that a prepared query matched. */
+export interface PreparedQueryResult {
   readonly service: string;
   readonly instances: readonly CheckedInstance[];
   readonly ttl: string;
   readonly datacenter: string;
 }
 
-/** The answer to an execution: `meta` is of the read that found the query. */
+/** The result of executing a prepared query. `meta` comes from the read that resolved the query. */
 export interface QueryExecution {
-  readonly found: QueryFound;
-  /** How many other datacenters were asked. */
+  readonly found: PreparedQueryResult;
+  /** Number of other datacenters that were queried. */
   readonly failovers: number;
   readonly meta: ReadMeta;
 }
 
-/** A query by id or name with its template filled in, and what it finds in this datacenter. */
-export interface QueryResolved {
+/**
+ * A prepared query with its template rendered, and the instances that it matches in this
+ * datacenter.
+ */
+export interface ResolvedPreparedQuery {
   readonly query: PreparedQuery;
   readonly instances: readonly CheckedInstance[];
 }

@@ -1,15 +1,18 @@
-/** What a list of events that ends in this id has for an index, a uint64: both halves of the id, one over the other. 1 for what is not a UUID. Consul api-docs, event: list. */
+/**
+ * Returns the uint64 index of an event list that ends with this ID. As in Consul, it is the XOR of
+ * the UUID's two halves, or 1 if the ID is not a UUID.
+ */
 export function eventIndex(id: string): bigint {
   const digits = id.replaceAll("-", "");
   if (!/^[0-9a-fA-F]{32}$/.test(digits)) return 1n;
   return BigInt(`0x${digits.slice(0, 16)}`) ^ BigInt(`0x${digits.slice(16)}`);
 }
 
-/** What stands before the name of a user's event on its way through the pool. */
+/** Prefix added to the names of user events in the gossip pool. */
 export const USER_EVENT_PREFIX = "consul:event:";
 
-/** The event of the LAN pool by which nodes hear that somebody wants to read what their tasks have written. */
+/** LAN gossip event that notifies nodes that a client has requested their tasks' logs. */
 export const LOGS_EVENT = "kvorum:logs";
 
-/** Name of the user event by which agents are asked to run something. Consul's. */
+/** Name of the user event that triggers remote execution. Matches Consul. */
 export const REMOTE_EXEC_EVENT = "_rexec";

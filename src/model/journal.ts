@@ -1,15 +1,15 @@
 import type { ByteString } from "../lib/util/byte-string.ts";
 
-/** What happened, as one server saw it. */
-export type Happening =
-  /** Another server leads, or none does: then `leader` is empty. */
+/** The payload of a journal event, as observed by one server. */
+export type JournalPayload =
+  /** The leader changed. `leader` is empty if there is none. */
   | { readonly kind: "leader"; readonly term: number; readonly leader: string }
-  /** This server takes part in an election. */
+  /** This server participated in an election. */
   | { readonly kind: "election"; readonly term: number; readonly candidate: string }
   | { readonly kind: "member"; readonly node: string; readonly change: MemberChange }
-  /** Somebody hears nothing of the node any more; it may still speak for itself. */
+  /** A member suspects that the node has failed. The node may still refute this. */
   | { readonly kind: "suspicion"; readonly node: string; readonly accusers: readonly string[] }
-  /** `before` is empty for a check that is new. */
+  /** A check changed status. `before` is empty for a new check. */
   | {
       readonly kind: "check";
       readonly node: string;
@@ -21,12 +21,12 @@ export type Happening =
       readonly output: string;
     }
   | { readonly kind: "deployment"; readonly service: string; readonly change: DeploymentChange; readonly message: string }
-  | KeyHappening
-  /** The whole state was replaced. */
+  | KeyJournalPayload
+  /** The entire state was restored from a snapshot. */
   | { readonly kind: "restore" };
 
 export type MemberChange = "join" | "leave" | "failed" | "forgotten";
-/** What a user did to a service of the orchestrator, or how far its update has got. */
+/** A user's change to an orchestrated service, or the progress of its update. */
 export type DeploymentChange =
   | "created"
   | "changed"
@@ -38,18 +38,18 @@ export type DeploymentChange =
   | "rollback_paused"
   | "rollback_completed";
 
-/** A write to the store of keys, at its index. With `delete-tree` the key is what all that was deleted begins with. */
-export interface KeyHappening {
+/** A KV write and its index. For `delete-tree`, `key` is the deleted prefix. */
+export interface KeyJournalPayload {
   readonly kind: "key";
   readonly key: ByteString;
   readonly change: "set" | "lock" | "unlock" | "delete" | "delete-tree";
   readonly index: number;
-  /** `undefined` where there is none. */
+  /** The new and previous values, each `undefined` if absent. */
   readonly value: ByteString | undefined;
   readonly before: ByteString | undefined;
 }
 
-export const HAPPENINGS = [
+export const JOURNAL_EVENT_KINDS = [
   "leader",
   "election",
   "member",
@@ -58,40 +58,46 @@ export const HAPPENINGS = [
   "deployment",
   "key",
   "restore",
-] as const satisfies readonly Happening["kind"][];
+] as const satisfies readonly JournalPayload["kind"][];
 
 export interface JournalEvent {
-  /** From 1, in the order in which the server heard of them. */
+  /** Sequence number, starting at 1, in the order in which the server observed the events. */
   readonly id: number;
-  /** Milliseconds since 1970. */
+  /** Unix time in milliseconds. */
   readonly at: number;
-  readonly what: Happening;
+  readonly what: JournalPayload;
 }
 
-/** What a reader wants of a journal. */
+/** Parameters for reading a journal. */
 export interface JournalRequest {
-  /** The journal that `after` is of; empty: whichever there is. */
+  /** ID of the journal that `after` refers to, or empty for the current one. */
   readonly journal: string;
   readonly after: number;
-  /** At most so many, the newest ones. */
+  /** Maximum number of events to return. The newest ones are kept. */
   readonly limit: number;
-  /** Empty: all. */
-  readonly kinds: readonly Happening["kind"][];
-  /** Of keys that begin so alone; with `values` of this very key, with what it held. */
+  /** Event kinds to return. An empty list means all. */
+  readonly kinds: readonly JournalPayload["kind"][];
+  /**
+   * Restricts key events to this prefix. With `values`, matches this exact key and includes its
+   * values.
+   */
   readonly key: ByteString | undefined;
   readonly values: boolean;
-  /** How long to wait for the next one when there is none. */
+  /** How long to wait for a new event if there are none. */
   readonly waitMs: number;
 }
 
 export interface JournalPage {
-  /** Changes when the server starts anew: numbers of another one mean nothing here. */
+  /**
+   * Journal ID, which changes when the server restarts. Event IDs are not comparable across
+   * journals.
+   */
   readonly journal: string;
   readonly server: string;
-  /** To go on from: the last one that there is, shown or not. */
+  /** ID of the latest event, even if it was filtered out. Pass it as `after` to continue. */
   readonly last: number;
-  /** Some that came after `after` are no longer kept, or `after` was of another journal. */
+  /** True if some events since `after` have been evicted, or `after` refers to another journal. */
   readonly hasGap: boolean;
-  /** The oldest first. */
+  /** Events, oldest first. */
   readonly events: readonly JournalEvent[];
 }

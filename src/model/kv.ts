@@ -1,20 +1,23 @@
 import type { ByteString } from "../lib/util/byte-string.ts";
 
-/** A key of the store as every reader sees it. Consul api-docs, KV store. */
+/** An entry in the KV store. */
 export interface KvEntry {
   readonly key: ByteString;
   readonly value: ByteString;
   /** Opaque to the store; a full uint64. */
   readonly flags: bigint;
-  /** How often the key was acquired since it was last written without a lock; the fencing number of a lock. */
+  /**
+   * Number of times the lock has been acquired since the key was last written without a lock.
+   * Serves as the fencing token.
+   */
   readonly lockIndex: number;
-  /** The session that holds it; empty when none does. */
+  /** The session that holds the lock, or empty if the key is unlocked. */
   readonly session: string;
   readonly createIndex: number;
   readonly modifyIndex: number;
 }
 
-/** One write to one key. `cas` index 0: only if the key does not exist. */
+/** A single KV write. `cas` with index 0 succeeds only if the key does not exist. */
 export type KvWrite =
   | { readonly verb: "set"; readonly key: ByteString; readonly value: Uint8Array; readonly flags: bigint }
   | { readonly verb: "cas"; readonly key: ByteString; readonly value: Uint8Array; readonly flags: bigint; readonly index: number }
@@ -24,7 +27,7 @@ export type KvWrite =
   | { readonly verb: "delete-cas"; readonly key: ByteString; readonly index: number }
   | { readonly verb: "delete-tree"; readonly prefix: ByteString };
 
-/** Reads and conditions that only a transaction has. Consul api-docs, transactions. */
+/** Reads and checks that are available only in transactions. */
 export type KvRead =
   | { readonly verb: "get"; readonly key: ByteString }
   | { readonly verb: "get-tree"; readonly prefix: ByteString }
@@ -32,10 +35,10 @@ export type KvRead =
   | { readonly verb: "check-session"; readonly key: ByteString; readonly session: string }
   | { readonly verb: "check-not-exists"; readonly key: ByteString };
 
-/** A part of a list of keys. */
+/** A page of a key listing. */
 export interface KeyRange {
-  /** It begins after this name; empty: with the first. */
+  /** Starts after this key, or at the first key if empty. */
   readonly after: ByteString;
-  /** The most rows that it has; 0: any number. */
+  /** Maximum number of rows, or 0 for no limit. */
   readonly limit: number;
 }

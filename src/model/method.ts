@@ -1,44 +1,47 @@
-import { count, finite, type Members, oneOf, optional, record, type Shape, text } from "../lib/util/shape.ts";
-import type { Read, ReadOptions, WriteOptions } from "./options.ts";
+import { count, finite, type FieldSchemas, oneOf, optional, record, type Schema, text } from "../lib/util/schema.ts";
+import type { ReadResponse, ReadOptions, WriteOptions } from "./options.ts";
 
 /**
- * Who answers a method. `state`: any server that has the replicated state, as the consistency mode of the request wants it; `leader`: the leader alone;
- * `asked`: the server that is asked, from what it knows itself.
+ * Which server handles a method. `state`: any server with replicated state, subject to the
+ * request's consistency mode. `leader`: only the leader. `asked`: the server that receives the
+ * request, from its local state.
  */
-export type AnsweredBy = "state" | "leader" | "asked";
+export type MethodHandlerRole = "state" | "leader" | "asked";
 
-/** One method, which its name in `METHODS` stands for. */
-export interface Method<Request extends object, Response, By extends AnsweredBy> {
-  /** How its request is read when it comes from another agent. */
-  readonly request: Shape<Request>;
-  /** For the types alone. */
-  readonly response: Answer<Response>;
+/** The definition of an RPC method in `METHODS`. */
+export interface Method<Request extends object, Response, By extends MethodHandlerRole> {
+  /** Schema for decoding requests from other agents. */
+  readonly request: Schema<Request>;
+  /** Used only for type inference. */
+  readonly response: ResponseMarker<Response>;
   readonly by: By;
-  /** It changes nothing, so it may be asked once more when it is not known what became of it. */
+  /** True if the method is read-only, so it can be retried when its outcome is unknown. */
   readonly looks: boolean;
-  /** How long its answer may take, besides what a blocking query waits. */
+  /** Response timeout, excluding the wait time of a blocking query. */
   readonly timeoutMs: number;
 }
 
-/** The type of an answer. */
-export interface Answer<T> {
+/** A phantom type that carries a method's response type. */
+export interface ResponseMarker<T> {
   readonly type?: { readonly of: T };
 }
-export function gives<T>(): Answer<T> {
+export function returns<T>(): ResponseMarker<T> {
   return {};
 }
 
-type Shapes = Readonly<Record<string, Shape<unknown>>>;
-type Value<S> = S extends Shape<infer T> ? T : never;
-/** What members of these shapes make: those that may be `undefined` may be left out. */
-type Made<M extends Shapes> = { readonly [K in keyof M as undefined extends Value<M[K]> ? never : K]: Value<M[K]> } & {
+type Shapes = Readonly<Record<string, Schema<unknown>>>;
+type Value<S> = S extends Schema<infer T> ? T : never;
+/**
+ * The object type that these field schemas decode to. Fields that may be `undefined` are optional.
+ */
+type InferFields<M extends Shapes> = { readonly [K in keyof M as undefined extends Value<M[K]> ? never : K]: Value<M[K]> } & {
   readonly [K in keyof M as undefined extends Value<M[K]> ? K : never]?: Value<M[K]>;
 };
 
-/** A call of another agent may go on to the leader, which waits for its quorum: so long in all. */
-const CALL_MS = 30_000;
+/** Total timeout for an RPC, which may be forwarded to the leader and then wait for a quorum. */
+const RPC_TIMEOUT_MS = 30_000;
 
-export const readOptionsShape = record<ReadOptions>({
+export const readOptionsSchema = record<ReadOptions>({
   datacenter: text,
   token: text,
   consistency: oneOf("default", "stale", "consistent"),
@@ -47,33 +50,39 @@ export const readOptionsShape = record<ReadOptions>({
   maxWaitMs: finite,
   filter: text,
 });
-export const writeOptionsShape = record<WriteOptions>({ datacenter: text, token: text });
+export const writeOptionsSchema = record<WriteOptions>({ datacenter: text, token: text });
 
-/** Reads the replicated state. The answer carries what headers tell. */
-export function read<M extends Shapes, V>(members: M, _value: Answer<V>): Method<Made<M> & { readonly options: ReadOptions }, Read<V>, "state"> {
-  return { request: shapeOf({ ...members, options: readOptionsShape }), response: {}, by: "state", looks: true, timeoutMs: CALL_MS };
+/**
+ * Defines a method that reads replicated state. The response includes the metadata for the HTTP
+ * headers.
+ */
+export function read<M extends Shapes, V>(members: M, _value: ResponseMarker<V>): Method<InferFields<M> & { readonly options: ReadOptions }, ReadResponse<V>, "state"> {
+  return { request: createRecordSchema({ ...members, options: readOptionsSchema }), response: {}, by: "state", looks: true, timeoutMs: RPC_TIMEOUT_MS };
 }
 
-/** Has the leader do something. */
-export function write<M extends Shapes, R>(members: M, _answer: Answer<R>): Method<Made<M> & { readonly options: WriteOptions }, R, "leader"> {
-  return { request: shapeOf({ ...members, options: writeOptionsShape }), response: {}, by: "leader", looks: false, timeoutMs: CALL_MS };
+/** Defines a write method, which the leader handles. */
+export function write<M extends Shapes, R>(members: M, _response: ResponseMarker<R>): Method<InferFields<M> & { readonly options: WriteOptions }, R, "leader"> {
+  return { request: createRecordSchema({ ...members, options: writeOptionsSchema }), response: {}, by: "leader", looks: false, timeoutMs: RPC_TIMEOUT_MS };
 }
 
-/** Asks what the leader knows. Asked `stale`, other servers answer from what they have. */
-export function askLeader<R>(_answer: Answer<R>): Method<{ readonly options: ReadOptions }, R, "leader"> {
-  return { request: shapeOf({ options: readOptionsShape }), response: {}, by: "leader", looks: true, timeoutMs: CALL_MS };
+/**
+ * Defines a read method that the leader handles. With `stale`, other servers respond from their own
+ * state.
+ */
+export function leaderRead<R>(_response: ResponseMarker<R>): Method<{ readonly options: ReadOptions }, R, "leader"> {
+  return { request: createRecordSchema({ options: readOptionsSchema }), response: {}, by: "leader", looks: true, timeoutMs: RPC_TIMEOUT_MS };
 }
 
-/** Is done by the server that is asked. */
-export function ask<M extends Shapes, R>(
+/** Defines a method that is handled by the server that receives it. */
+export function localMethod<M extends Shapes, R>(
   members: M,
-  _answer: Answer<R>,
-  how: { readonly looks: boolean; readonly timeoutMs?: number },
-): Method<Made<M>, R, "asked"> {
-  return { request: shapeOf(members), response: {}, by: "asked", timeoutMs: CALL_MS, ...how };
+  _response: ResponseMarker<R>,
+  options: { readonly looks: boolean; readonly timeoutMs?: number },
+): Method<InferFields<M>, R, "asked"> {
+  return { request: createRecordSchema(members), response: {}, by: "asked", timeoutMs: RPC_TIMEOUT_MS, ...options };
 }
 
-/** `record` for members whose types are made of them, not the other way round. */
-function shapeOf<T extends object>(members: Shapes): Shape<T> {
-  return record<T>(members as unknown as Members<T>);
+/** Like `record`, but for an object type that is inferred from its field schemas. */
+function createRecordSchema<T extends object>(members: Shapes): Schema<T> {
+  return record<T>(members as unknown as FieldSchemas<T>);
 }

@@ -1,40 +1,40 @@
 import type { ByteString } from "../lib/util/byte-string.ts";
-import { byteString, bytes, count, dictionary, finite, flag, having, list, oneOf, optional, plain, record, type Shape, text } from "../lib/util/shape.ts";
-import type { AclFound, AclReplication, TokenGrants } from "./acl-calls.ts";
-import { aclTableShape, aclWriteShape } from "./acl-shapes.ts";
+import { byteString, bytes, count, dictionary, finite, flag, withFields, list, oneOf, optional, plain, record, type Schema, text } from "../lib/util/schema.ts";
+import type { AclQueryResult, AclReplication, TokenGrants } from "./acl-calls.ts";
+import { aclTableSchema, aclWriteSchema } from "./acl-schemas.ts";
 import type { CatalogNode, Check, CheckedInstance, ServiceInstance, ServiceWithNode } from "./catalog.ts";
 import type { DatacenterCoordinates, NodeCoordinate } from "./coordinate.ts";
-import type { InstanceOrder, InstancePage, NodeWithAll, QueryExecution, QueryFound, QueryResolved, QuerySource } from "./discovery.ts";
-import type { KeyringAnswer } from "./gossip.ts";
-import { HAPPENINGS, type Happening, type JournalPage } from "./journal.ts";
+import type { InstanceOrder, InstancePage, CatalogNodeDetails, QueryExecution, PreparedQueryResult, ResolvedPreparedQuery, QuerySource } from "./discovery.ts";
+import type { KeyringPoolResponse } from "./gossip.ts";
+import { JOURNAL_EVENT_KINDS, type JournalPayload, type JournalPage } from "./journal.ts";
 import type { KeyRange, KvEntry } from "./kv.ts";
-import { type AnsweredBy, ask, askLeader, gives, type Method, read, readOptionsShape, write, writeOptionsShape } from "./method.ts";
+import { type MethodHandlerRole, localMethod, leaderRead, returns, type Method, read, readOptionsSchema, write, writeOptionsSchema } from "./method.ts";
 import type { AutopilotConfig, EntryTrace, OperatorHealth, PreparedQuery, RaftConfigurationInfo, RaftServerState, ServerStats } from "./operator.ts";
-import type { Removed } from "./removals.ts";
+import type { RemovedCatalogIds } from "./removals.ts";
 import type { Session } from "./session.ts";
 import {
-  autopilotGiven,
-  coordinateShape,
-  heedsShape,
-  kvWriteShape,
-  opShape,
-  queryGiven,
-  queryShape,
-  registrationShape,
-  sessionRequestShape,
-} from "./shapes.ts";
-import type { TxnAnswer } from "./txn.ts";
-import type { Admission, Admitted, Assignments, EngineRequest, EngineResponse, NodeAccess, NodeNetworks, NodeReport } from "./workload/calls.ts";
-import type { LogPiece } from "./workload/logs.ts";
+  autopilotInputSchema,
+  coordinateSchema,
+  removalCutoffsSchema,
+  kvWriteSchema,
+  txnOpSchema,
+  queryInputSchema,
+  querySchema,
+  registrationSchema,
+  sessionRequestSchema,
+} from "./schemas.ts";
+import type { TxnResponse } from "./txn.ts";
+import type { NodeAdmissionRequest, NodeAdmissionResult, Assignments, EngineRequest, EngineResponse, NodeAccess, NodeNetworks, NodeReport } from "./workload/calls.ts";
+import type { TaskLogChunk } from "./workload/logs.ts";
 import type { MissingCapabilities, NodeRow, ServiceRow, TaskRow } from "./workload/rows.ts";
 import type { TrafficChanges } from "./workload/traffic.ts";
 
-/** A server that does not tell how it is within this counts as unhealthy. */
-const STATUS_MS = 1_500;
+/** A server that does not report its status within this time is considered unhealthy. */
+const STATUS_TIMEOUT_MS = 1_500;
 
 const pairs = dictionary(text);
 const keyRange = optional(record<KeyRange>({ after: byteString, limit: count }));
-const ofService = { service: text, connect: flag, tags: list(text), nodeMeta: pairs, near: text };
+const serviceQueryFields = { service: text, connect: flag, tags: list(text), nodeMeta: pairs, near: text };
 const engineRequest = record<EngineRequest>({
   method: text,
   path: text,
@@ -45,17 +45,18 @@ const engineRequest = record<EngineRequest>({
   registryAuth: text,
   acceptsBytes: optional(flag),
 });
-const missingCapabilities = dictionary(having({ reason: text, except: optional(list(text)) })) as Shape<MissingCapabilities>;
+const missingCapabilities = dictionary(withFields({ reason: text, except: optional(list(text)) })) as Schema<MissingCapabilities>;
 const nodeReport = record<NodeReport>({
   nodeId: text,
-  description: optional(having({ Hostname: text, MissingCapabilities: optional(missingCapabilities) })),
+  description: optional(withFields({ Hostname: text, MissingCapabilities: optional(missingCapabilities) })),
   tunnelKey: optional(text),
   issuer: optional(text),
   leaving: optional(flag),
   stopping: optional(flag),
-  statuses: list(record({ taskId: text, status: having({ state: text as Shape<never> }) })), // who reads it knows the states
+  // The receiver validates the task state.
+  statuses: list(record({ taskId: text, status: withFields({ state: text as Schema<never> }) })),
 });
-const admission = record<Admission>({
+const admission = record<NodeAdmissionRequest>({
   secret: text,
   agentName: text,
   agentId: text,
@@ -63,7 +64,7 @@ const admission = record<Admission>({
   managerAddress: text,
   availability: oneOf("active", "pause", "drain"),
 });
-const logPiece = record<LogPiece>({
+const logChunk = record<TaskLogChunk>({
   taskId: text,
   lines: list(record({ stream: oneOf("stdout", "stderr"), at: finite, text: bytes })),
   isLast: flag,
@@ -71,47 +72,55 @@ const logPiece = record<LogPiece>({
 });
 
 /**
- * Every call that a server answers, whether it comes from its own HTTP API or from another agent: what is asked, what comes back, who answers, and within which
- * time. Types, the checks of requests between agents and the way to the leader follow from it.
+ * All RPC methods that a server handles, for its own HTTP API and for other agents. Each entry
+ * defines the request, the response, the handling server and the timeout. Types, request validation
+ * and leader forwarding are derived from this table.
  */
 export const METHODS = {
-  "KV.Apply": write({ write: kvWriteShape }, gives<boolean>()),
-  "KV.Get": read({ key: byteString }, gives<KvEntry | undefined>()),
-  "KV.List": read({ prefix: byteString, range: keyRange }, gives<readonly KvEntry[]>()),
-  /** `separator` empty: whole keys. */
-  "KV.Keys": read({ prefix: byteString, separator: byteString, range: keyRange }, gives<readonly ByteString[]>()),
+  "KV.Apply": write({ write: kvWriteSchema }, returns<boolean>()),
+  "KV.Get": read({ key: byteString }, returns<KvEntry | undefined>()),
+  "KV.List": read({ prefix: byteString, range: keyRange }, returns<readonly KvEntry[]>()),
+  /** An empty `separator` returns full key names. */
+  "KV.Keys": read({ prefix: byteString, separator: byteString, range: keyRange }, returns<readonly ByteString[]>()),
 
-  "Session.Create": write({ session: sessionRequestShape }, gives<string>()),
-  "Session.Destroy": write({ id: text }, gives<void>()),
-  /** Puts the end of its TTL off. `undefined`: no such session. */
-  "Session.Renew": write({ id: text }, gives<Session | undefined>()),
-  "Session.Get": read({ id: text }, gives<Session | undefined>()),
-  "Session.List": read({}, gives<readonly Session[]>()),
-  "Session.Node": read({ node: text }, gives<readonly Session[]>()),
+  "Session.Create": write({ session: sessionRequestSchema }, returns<string>()),
+  "Session.Destroy": write({ id: text }, returns<void>()),
+  /** Resets the session's TTL. Returns `undefined` if the session does not exist. */
+  "Session.Renew": write({ id: text }, returns<Session | undefined>()),
+  "Session.Get": read({ id: text }, returns<Session | undefined>()),
+  "Session.List": read({}, returns<readonly Session[]>()),
+  "Session.Node": read({ node: text }, returns<readonly Session[]>()),
 
-  "Txn.Apply": write({ ops: list(opShape) }, gives<TxnAnswer>()),
-  "Txn.Read": read({ ops: list(opShape) }, gives<TxnAnswer>()),
+  "Txn.Apply": write({ ops: list(txnOpSchema) }, returns<TxnResponse>()),
+  "Txn.Read": read({ ops: list(txnOpSchema) }, returns<TxnResponse>()),
 
-  /** `heeds`: by the node's own agent, which does not bring back what was removed and hears of it. Others get no answer. */
-  "Catalog.Register": write({ registration: registrationShape, heeds: optional(heedsShape), sentAt: optional(finite) }, gives<Removed | undefined>()),
   /**
-   * With `serviceId` or `checkId` only that; with neither the node and all on it. `byOwner`: by the node's own agent, which does not have it any
-   * more; by others a service or a check is removed for good: the agent cannot bring it back but by a new registration there.
+   * The node's own agent sets `heeds` (removal cutoffs) so that it does not recreate removed
+   * entries, and the response lists those entries. Other callers get an empty response.
    */
-  "Catalog.Deregister": write({ node: text, serviceId: text, checkId: text, byOwner: optional(flag) }, gives<void>()),
-  "Catalog.Datacenters": ask({}, gives<readonly string[]>(), { looks: true }),
-  "Catalog.Nodes": read({ nodeMeta: pairs, near: text }, gives<readonly CatalogNode[]>()),
-  /** Service name → tags, all of them over all instances. */
-  "Catalog.Services": read({ nodeMeta: pairs }, gives<Readonly<Record<string, readonly string[]>>>()),
-  "Catalog.ServiceNodes": read(ofService, gives<readonly ServiceWithNode[]>()),
-  /** By name or by id. */
-  "Catalog.NodeServices": read({ node: text }, gives<{ readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined>()),
-  "Health.Node": read({ node: text }, gives<readonly Check[]>()),
-  "Health.Checks": read({ service: text, nodeMeta: pairs, near: text }, gives<readonly Check[]>()),
-  /** `state` as it stood in the path; `any` for all. */
-  "Health.State": read({ state: text, nodeMeta: pairs, near: text }, gives<readonly Check[]>()),
-  "Health.ServiceNodes": read(ofService, gives<readonly CheckedInstance[]>()),
-  /** Instances of all services with their checks; ours alone. See `InstanceQuery`. */
+  "Catalog.Register": write({ registration: registrationSchema, heeds: optional(removalCutoffsSchema), sentAt: optional(finite) }, returns<RemovedCatalogIds | undefined>()),
+  /**
+   * Removes the service or check if `serviceId` or `checkId` is set, and otherwise the node and
+   * everything on it. `byOwner` means that the node's own agent has already dropped the entry. A
+   * removal by any other caller is permanent: the agent restores the entry only if it is registered
+   * there again.
+   */
+  "Catalog.Deregister": write({ node: text, serviceId: text, checkId: text, byOwner: optional(flag) }, returns<void>()),
+  "Catalog.Datacenters": localMethod({}, returns<readonly string[]>(), { looks: true }),
+  "Catalog.Nodes": read({ nodeMeta: pairs, near: text }, returns<readonly CatalogNode[]>()),
+  /** Maps each service name to the union of its instances' tags. */
+  "Catalog.Services": read({ nodeMeta: pairs }, returns<Readonly<Record<string, readonly string[]>>>()),
+  "Catalog.ServiceNodes": read(serviceQueryFields, returns<readonly ServiceWithNode[]>()),
+  /** `node` is a node name or ID. */
+  "Catalog.NodeServices": read({ node: text }, returns<{ readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined>()),
+  "Health.Node": read({ node: text }, returns<readonly Check[]>()),
+  "Health.Checks": read({ service: text, nodeMeta: pairs, near: text }, returns<readonly Check[]>()),
+  /** `state` is the value from the URL path; `any` matches all states. */
+  "Health.State": read({ state: text, nodeMeta: pairs, near: text }, returns<readonly Check[]>()),
+  "Health.ServiceNodes": read(serviceQueryFields, returns<readonly CheckedInstance[]>()),
+  /**
+   * Lists the instances of all services with their checks. Specific to Kvorum; see `InstanceQuery`.
+   */
   "Health.Instances": read(
     {
       tags: list(text),
@@ -122,168 +131,236 @@ export const METHODS = {
       limit: count,
       after: text,
     },
-    gives<InstancePage>(),
+    returns<InstancePage>(),
   ),
 
-  "Internal.Nodes": read({}, gives<readonly NodeWithAll[]>()),
-  "Internal.Node": read({ node: text }, gives<NodeWithAll | undefined>()),
-  /** By name of service. */
-  "Internal.Services": read({}, gives<readonly CheckedInstance[]>()),
+  "Internal.Nodes": read({}, returns<readonly CatalogNodeDetails[]>()),
+  "Internal.Node": read({ node: text }, returns<CatalogNodeDetails | undefined>()),
+  /** Lists all instances, ordered by service name. */
+  "Internal.Services": read({}, returns<readonly CheckedInstance[]>()),
 
-  /** Taken by the leader and written some time later, with others; one of a node that nobody knows is dropped then. */
-  "Coordinate.Update": write({ update: coordinateShape }, gives<void>()),
-  "Coordinate.ListNodes": read({}, gives<readonly NodeCoordinate[]>()),
-  "Coordinate.Node": read({ node: text }, gives<readonly NodeCoordinate[]>()),
-  /** As the asked server sees them in the WAN pool. */
-  "Coordinate.Datacenters": ask({}, gives<readonly DatacenterCoordinates[]>(), { looks: true }),
-
-  /** Sent through the LAN pool of that datacenter, under this name and with these bytes. */
-  "Event.Fire": ask({ name: text, payload: bytes, options: writeOptionsShape }, gives<void>(), { looks: false }),
   /**
-   * Asks every member of the WAN pool and of the LAN pools of all datacenters; `localOnly`: of this LAN pool alone.
-   * What goes wrong in a pool is told in its answer. `key` is empty for `list`.
+   * The leader queues the update and writes it later in a batch, dropping updates for unknown
+   * nodes.
    */
-  "Operator.Keyring": ask(
-    { operation: oneOf("list", "install", "use", "remove"), key: bytes, relayFactor: count, localOnly: flag, options: writeOptionsShape },
-    gives<readonly KeyringAnswer[]>(),
+  "Coordinate.Update": write({ update: coordinateSchema }, returns<void>()),
+  "Coordinate.ListNodes": read({}, returns<readonly NodeCoordinate[]>()),
+  "Coordinate.Node": read({ node: text }, returns<readonly NodeCoordinate[]>()),
+  /** Returns the coordinates from the receiving server's view of the WAN pool. */
+  "Coordinate.Datacenters": localMethod({}, returns<readonly DatacenterCoordinates[]>(), { looks: true }),
+
+  /** Broadcasts a user event in the target datacenter's LAN pool. */
+  "Event.Fire": localMethod({ name: text, payload: bytes, options: writeOptionsSchema }, returns<void>(), { looks: false }),
+  /**
+   * Runs a keyring operation on every member of the WAN pool and of all LAN pools or, with
+   * `localOnly`, only the local LAN pool. Failures are reported in each pool's response. `key` is
+   * empty for `list`.
+   */
+  "Operator.Keyring": localMethod(
+    { operation: oneOf("list", "install", "use", "remove"), key: bytes, relayFactor: count, localOnly: flag, options: writeOptionsSchema },
+    returns<readonly KeyringPoolResponse[]>(),
     { looks: false },
   ),
 
-  /** Gives the id. */
-  "Query.Create": write({ query: queryGiven }, gives<string>()),
-  "Query.Update": write({ query: queryGiven }, gives<void>()),
-  "Query.Delete": write({ id: text }, gives<void>()),
-  /** Rejects with `not-found`. */
-  "Query.Get": read({ id: text }, gives<PreparedQuery>()),
-  "Query.List": read({}, gives<readonly PreparedQuery[]>()),
-  /** `connect`: what speaks Connect for the service, whatever the query says. `explain`: the query itself is to be shown. Rejects with `not-found`. */
-  "Query.Resolve": read({ idOrName: text, connect: flag, explain: optional(flag) }, gives<QueryResolved>()),
-  /** The same for a query of another datacenter, whose template is filled in. */
-  "Query.Instances": read({ query: queryShape, connect: flag }, gives<QueryFound>()),
-  /** Finds instances here, and when there are none in other datacenters. `limit` 0: all. Rejects with `not-found`. Made of reads. */
-  "Query.Execute": ask(
+  /** Returns the ID of the new query. */
+  "Query.Create": write({ query: queryInputSchema }, returns<string>()),
+  "Query.Update": write({ query: queryInputSchema }, returns<void>()),
+  "Query.Delete": write({ id: text }, returns<void>()),
+  /** Rejects with `not-found` if the query does not exist. */
+  "Query.Get": read({ id: text }, returns<PreparedQuery>()),
+  "Query.List": read({}, returns<readonly PreparedQuery[]>()),
+  /**
+   * Resolves a query by ID or name. `connect` selects Connect-capable instances regardless of the
+   * query's setting. `explain` indicates that the query definition will be returned to the client.
+   * Rejects with `not-found` if there is no such query.
+   */
+  "Query.Resolve": read({ idOrName: text, connect: flag, explain: optional(flag) }, returns<ResolvedPreparedQuery>()),
+  /**
+   * Finds the instances for a query from another datacenter, whose template is already rendered.
+   */
+  "Query.Instances": read({ query: querySchema, connect: flag }, returns<PreparedQueryResult>()),
+  /**
+   * Executes a query locally and fails over to other datacenters if there are no instances. A
+   * `limit` of 0 means no limit. Performs only reads. Rejects with `not-found` if there is no such
+   * query.
+   */
+  "Query.Execute": localMethod(
     {
       idOrName: text,
       connect: flag,
       limit: count,
       source: record<QuerySource>({ near: text, ip: text, agent: text, datacenter: text }),
-      options: readOptionsShape,
+      options: readOptionsSchema,
     },
-    gives<QueryExecution>(),
+    returns<QueryExecution>(),
     { looks: true },
   ),
 
-  "Acl.Read": read({ table: aclTableShape, by: oneOf("all", "id", "name", "policy", "role", "method"), of: text }, gives<AclFound>()),
-  /** The token that asks. */
-  "Acl.Self": read({}, gives<AclFound>()),
-  /** Gives what was written. */
-  "Acl.Write": write({ input: aclWriteShape }, gives<AclFound>()),
-  /** By its id; of what is not there nothing is said. */
-  "Acl.Delete": write({ table: aclTableShape, id: text }, gives<void>()),
-  /** How the copy of another datacenter's access control fares. */
-  "Acl.Replication": write({}, gives<AclReplication>()),
-  /** Makes the first management token, once. */
-  "Acl.Bootstrap": write({}, gives<AclFound>()),
-  /** A new token for whom an auth method knows. */
-  "Acl.Introduce": write({ node: text, bearerToken: text }, gives<{ readonly secretId: string }>()),
-  "Acl.Login": write({ authMethod: text, bearerToken: text, meta: pairs }, gives<AclFound>()),
-  /** Removes the token that asks, if a login made it or a node got it when it joined. */
-  "Acl.Logout": write({}, gives<void>()),
-  /** What the token that asks may do in that datacenter. Rejects with `permission-denied` when there is no such token. */
-  "Acl.Resolve": read({ datacenter: text }, gives<TokenGrants>()),
-
-  /** A request of Docker's Engine API that concerns the cluster. What is wrong with it stands in the response. */
-  "Swarm.Request": write({ request: engineRequest }, gives<EngineResponse>()),
-  /** A node tells of itself and its tasks. `known` false: it is no node of this cluster (any more). */
-  "Swarm.Report": write({ report: nodeReport }, gives<{ readonly known: boolean }>()),
-  /** Takes a node in by the secret of a join token. Rejects with `permission-denied`. */
-  "Swarm.Admit": write({ admission }, gives<Admitted>()),
-  /** Names the join token of a node's role, without telling it. When it is another, the node is due for another access token. */
-  "Swarm.JoinVersion": read({ nodeId: text }, gives<string>()),
-  /** Certificates of the authorities that agents believe, the one that signs first. */
-  "Swarm.Authorities": read({}, gives<readonly string[]>()),
-  /** Whether the cluster is restricted. Servers that predate this reject with `not-found`. */
-  "Swarm.Restricted": read({}, gives<boolean>()),
-  /** Another access token for the agent of a node. The one that asks stays good until it is given back by `Acl.Logout`. */
-  "Swarm.RenewToken": write({ nodeId: text }, gives<NodeAccess>()),
-  /** What tasks have written, for the session of a reader. `isWanted` false: nobody reads it any more. Waits while the reader is slow. */
-  "Swarm.TellLogs": write({ nodeId: text, session: text, pieces: list(logPiece) }, gives<{ readonly isWanted: boolean }>()),
-  /** What nodes have told for a session, which `begin` makes. Waits for it so long. */
-  "Swarm.TakeLogs": write({ session: text, begin: flag, waitMs: finite }, gives<readonly LogPiece[]>()),
+  "Acl.Read": read({ table: aclTableSchema, by: oneOf("all", "id", "name", "policy", "role", "method"), of: text }, returns<AclQueryResult>()),
+  /** Returns the caller's token. */
+  "Acl.Self": read({}, returns<AclQueryResult>()),
+  /** Returns the written row. */
+  "Acl.Write": write({ input: aclWriteSchema }, returns<AclQueryResult>()),
+  /** Deletes a row by ID. Succeeds even if the row does not exist. */
+  "Acl.Delete": write({ table: aclTableSchema, id: text }, returns<void>()),
+  /** Returns the status of ACL replication from the primary datacenter. */
+  "Acl.Replication": write({}, returns<AclReplication>()),
+  /** Creates the initial management token. Succeeds only once. */
+  "Acl.Bootstrap": write({}, returns<AclQueryResult>()),
+  /** Issues a new token to a caller that an auth method has authenticated. */
+  "Acl.Introduce": write({ node: text, bearerToken: text }, returns<{ readonly secretId: string }>()),
+  "Acl.Login": write({ authMethod: text, bearerToken: text, meta: pairs }, returns<AclQueryResult>()),
+  /** Deletes the caller's token, if it was created by a login or issued to a joining node. */
+  "Acl.Logout": write({}, returns<void>()),
   /**
-   * Where the tasks of services are, as soon as it differs from what this node has `seen` (empty: nothing), or after `waitMs`. `busy`: tasks to which the node sends
-   * no new connections any more, but that still answer older ones. `closed`: why published ports, such as `8080/tcp`, are not open on the node.
-   * `partial`: tasks that have changed are enough, without the rest of their services.
+   * Returns the permissions of the caller's token in the given datacenter. Rejects with
+   * `permission-denied` if the token does not exist.
+   */
+  "Acl.Resolve": read({ datacenter: text }, returns<TokenGrants>()),
+
+  /**
+   * Handles a cluster-level Docker Engine API request. Request errors are returned in the response.
+   */
+  "Swarm.Request": write({ request: engineRequest }, returns<EngineResponse>()),
+  /**
+   * Reports the status of a node and its tasks. `known` is false if the node is not, or is no
+   * longer, part of this cluster.
+   */
+  "Swarm.Report": write({ report: nodeReport }, returns<{ readonly known: boolean }>()),
+  /**
+   * Admits a node that presents a join token secret. Rejects with `permission-denied` if the secret
+   * is invalid.
+   */
+  "Swarm.Admit": write({ admission }, returns<NodeAdmissionResult>()),
+  /**
+   * Returns an identifier of the join token for the node's role, without revealing the token. When
+   * it changes, the node must renew its ACL token.
+   */
+  "Swarm.JoinVersion": read({ nodeId: text }, returns<string>()),
+  /** Returns the CA certificates that agents trust, with the signing CA first. */
+  "Swarm.Authorities": read({}, returns<readonly string[]>()),
+  /** Whether the cluster is restricted. Servers that predate this reject with `not-found`. */
+  "Swarm.Restricted": read({}, returns<boolean>()),
+  /**
+   * Issues a new ACL token for a node's agent. The caller's token remains valid until it is revoked
+   * with `Acl.Logout`.
+   */
+  "Swarm.RenewToken": write({ nodeId: text }, returns<NodeAccess>()),
+  /**
+   * Sends task logs to a reader's session, and blocks while the reader is slow. `isWanted` is false
+   * once the reader has gone.
+   */
+  "Swarm.TellLogs": write({ nodeId: text, session: text, pieces: list(logChunk) }, returns<{ readonly isWanted: boolean }>()),
+  /**
+   * Returns the logs that nodes have sent to a session, waiting up to `waitMs` for some. `begin`
+   * creates the session.
+   */
+  "Swarm.TakeLogs": write({ session: text, begin: flag, waitMs: finite }, returns<readonly TaskLogChunk[]>()),
+  /**
+   * Returns the locations of service tasks once they differ from the version in `seen` (empty for
+   * none), or after `waitMs`. `busy` lists draining tasks that still have open connections from
+   * this node. `closed` maps published ports, such as `8080/tcp`, to the reason why they are not
+   * open on this node. `partial` accepts only the changed tasks instead of entire services.
    */
   "Swarm.Traffic": write(
     { nodeId: text, seen: text, busy: list(text), closed: optional(pairs), partial: optional(flag), nodesDigest: optional(text), waitMs: finite },
-    gives<TrafficChanges>(),
+    returns<TrafficChanges>(),
   ),
-  /** Takes a task of this node out of all traffic. `false`: after `waitMs`, some node may still send it something. */
-  "Swarm.Retire": write({ nodeId: text, taskId: text, waitMs: finite }, gives<boolean>()),
-  /** What a node has to run. `changesOnly`: it knows them as of `minIndex`. `held`: it takes a delta, and has these secrets, configs and networks. */
-  "Swarm.Assignments": read({ nodeId: text, changesOnly: optional(flag), held: optional(list(text)) }, gives<Assignments>()),
-  /** The networks of a node's tasks, with all that can be reached there. */
-  "Swarm.Networks": read({ nodeId: text }, gives<NodeNetworks>()),
-  /** Gives a container that is no task an address on a network; `address`: the one it wants, if any. Rejects with `bad-request` and the reason. */
-  "Swarm.Attach": write({ nodeId: text, networkId: text, address: text }, gives<{ readonly address: string }>()),
-  /** Names by which others find the container with such an address. */
-  "Swarm.NameAttached": write({ nodeId: text, networkId: text, address: text, names: list(text) }, gives<void>()),
-  /** Takes such an address back. */
-  "Swarm.Detach": write({ nodeId: text, networkId: text, address: text }, gives<void>()),
-  "Swarm.Services": read({ indexOnly: optional(flag) }, gives<readonly ServiceRow[]>()),
-  "Swarm.Tasks": read({ indexOnly: optional(flag) }, gives<readonly TaskRow[]>()),
-  "Swarm.Nodes": read({ indexOnly: optional(flag) }, gives<readonly NodeRow[]>()),
+  /**
+   * Drains all traffic from a task on this node. Returns false if some node may still send traffic
+   * to it after `waitMs`.
+   */
+  "Swarm.Retire": write({ nodeId: text, taskId: text, waitMs: finite }, returns<boolean>()),
+  /**
+   * Returns the tasks assigned to a node. `changesOnly` means that the node already has the
+   * assignments as of `minIndex`. `held` requests a delta and lists the secrets, configs and
+   * networks that the node already has.
+   */
+  "Swarm.Assignments": read({ nodeId: text, changesOnly: optional(flag), held: optional(list(text)) }, returns<Assignments>()),
+  /** Returns the networks of a node's tasks, with all endpoints that are reachable on them. */
+  "Swarm.Networks": read({ nodeId: text }, returns<NodeNetworks>()),
+  /**
+   * Allocates an address on a network for a standalone container. `address` optionally requests a
+   * specific one. Rejects with `bad-request` and the reason on failure.
+   */
+  "Swarm.Attach": write({ nodeId: text, networkId: text, address: text }, returns<{ readonly address: string }>()),
+  /** Sets the names under which an attached container can be discovered. */
+  "Swarm.NameAttached": write({ nodeId: text, networkId: text, address: text, names: list(text) }, returns<void>()),
+  /** Releases the address of an attached container. */
+  "Swarm.Detach": write({ nodeId: text, networkId: text, address: text }, returns<void>()),
+  "Swarm.Services": read({ indexOnly: optional(flag) }, returns<readonly ServiceRow[]>()),
+  "Swarm.Tasks": read({ indexOnly: optional(flag) }, returns<readonly TaskRow[]>()),
+  "Swarm.Nodes": read({ indexOnly: optional(flag) }, returns<readonly NodeRow[]>()),
 
-  /** `ip:port` of the leader's RPC listener; empty when none is known. */
-  "Status.Leader": ask({ datacenter: text }, gives<string>(), { looks: true }),
-  "Status.Peers": ask({ datacenter: text }, gives<readonly string[]>(), { looks: true }),
-  /** Who is at this address: asked before a server is added to a cluster, and by autopilot. */
-  "Status.Server": ask({}, gives<ServerStats>(), { looks: true, timeoutMs: STATUS_MS }),
-  /** Asks a server without a log to begin a cluster with exactly these, and with nobody else for a while. Gives the reason when it will not; empty: it will. */
-  "Status.Pledge": ask({ founder: text, servers: list(text) }, gives<string>(), { looks: false, timeoutMs: STATUS_MS }),
+  /**
+   * Returns the `ip:port` of the leader's RPC listener, or an empty string if no leader is known.
+   */
+  "Status.Leader": localMethod({ datacenter: text }, returns<string>(), { looks: true }),
+  "Status.Peers": localMethod({ datacenter: text }, returns<readonly string[]>(), { looks: true }),
+  /**
+   * Returns the server's identity and status. Called by autopilot, and before a server is added to
+   * a cluster.
+   */
+  "Status.Server": localMethod({}, returns<ServerStats>(), { looks: true, timeoutMs: STATUS_TIMEOUT_MS }),
+  /**
+   * Asks a server with an empty log to commit, for a limited time, to bootstrapping a cluster with
+   * exactly these servers. Returns the reason if it declines, or an empty string if it accepts.
+   */
+  "Status.Pledge": localMethod({ founder: text, servers: list(text) }, returns<string>(), { looks: false, timeoutMs: STATUS_TIMEOUT_MS }),
 
-  /** What this server has seen happen: see `JournalRequest`. Answers at the next event, or after `waitMs`, when there is nothing new. */
-  "Journal.Read": ask(
+  /**
+   * Reads this server's journal; see `JournalRequest`. If there are no new events, blocks until the
+   * next one or until `waitMs` has passed.
+   */
+  "Journal.Read": localMethod(
     {
       journal: text,
       after: count,
       limit: count,
-      kinds: list(oneOf<Happening["kind"]>(...HAPPENINGS)),
+      kinds: list(oneOf<JournalPayload["kind"]>(...JOURNAL_EVENT_KINDS)),
       key: optional(byteString),
       values: flag,
       waitMs: finite,
-      options: writeOptionsShape,
+      options: writeOptionsSchema,
     },
-    gives<JournalPage>(),
+    returns<JournalPage>(),
     { looks: true },
   ),
 
-  /** How far each server is, asked of each. */
-  "Operator.RaftServers": ask({ options: writeOptionsShape }, gives<readonly RaftServerState[]>(), { looks: true }),
-  /** The way of the next entry through the log. `undefined`: nothing was written within `waitMs`. */
-  "Operator.RaftTrace": ask({ waitMs: finite, options: writeOptionsShape }, gives<EntryTrace | undefined>(), { looks: true }),
-  "Operator.RaftConfiguration": askLeader(gives<RaftConfigurationInfo>()),
-  /** By `address` unless that is empty, else by `id`; `byAddress` says it where both are. Rejects with `unknown-server`. */
-  "Operator.RaftRemovePeer": write({ id: text, address: text, byAddress: optional(flag) }, gives<void>()),
-  /** Asks the server at `address` who it is and adds it; it becomes a voter when it has caught up and been stable. */
-  "Operator.RaftAddPeer": write({ address: text }, gives<{ readonly id: string }>()),
-  /** `id` empty: whoever is furthest on. */
-  "Operator.RaftTransferLeader": write({ id: text }, gives<void>()),
-  "Operator.AutopilotGetConfig": askLeader(gives<AutopilotConfig>()),
-  /** `cas` `undefined`: always. False when the index did not match. */
-  "Operator.AutopilotSetConfig": write({ config: autopilotGiven, cas: optional(count) }, gives<boolean>()),
-  "Operator.AutopilotHealth": askLeader(gives<OperatorHealth>()),
+  /** Queries each server for its Raft progress. */
+  "Operator.RaftServers": localMethod({ options: writeOptionsSchema }, returns<readonly RaftServerState[]>(), { looks: true }),
+  /**
+   * Traces the next log entry through replication. Returns `undefined` if nothing is written within
+   * `waitMs`.
+   */
+  "Operator.RaftTrace": localMethod({ waitMs: finite, options: writeOptionsSchema }, returns<EntryTrace | undefined>(), { looks: true }),
+  "Operator.RaftConfiguration": leaderRead(returns<RaftConfigurationInfo>()),
+  /**
+   * Removes a server by `address` if it is set, and otherwise by `id`. `byAddress` selects the mode
+   * when both are empty. Rejects with `unknown-server` if there is no match.
+   */
+  "Operator.RaftRemovePeer": write({ id: text, address: text, byAddress: optional(flag) }, returns<void>()),
+  /**
+   * Fetches the identity of the server at `address` and adds it. It becomes a voter once it has
+   * caught up and is stable.
+   */
+  "Operator.RaftAddPeer": write({ address: text }, returns<{ readonly id: string }>()),
+  /** If `id` is empty, transfers leadership to the most up-to-date server. */
+  "Operator.RaftTransferLeader": write({ id: text }, returns<void>()),
+  "Operator.AutopilotGetConfig": leaderRead(returns<AutopilotConfig>()),
+  /** Writes unconditionally if `cas` is `undefined`. Returns false if the index does not match. */
+  "Operator.AutopilotSetConfig": write({ config: autopilotInputSchema, cas: optional(count) }, returns<boolean>()),
+  "Operator.AutopilotHealth": leaderRead(returns<OperatorHealth>()),
 } as const;
 
 type Table = typeof METHODS;
 type Methods = {
-  readonly [M in keyof Table]: Table[M] extends Method<infer Request, infer Response, AnsweredBy>
+  readonly [M in keyof Table]: Table[M] extends Method<infer Request, infer Response, MethodHandlerRole>
     ? { readonly request: Request; readonly response: Response; readonly by: Table[M]["by"] }
     : never;
 };
 export type MethodName = keyof Methods;
-export type RequestOf<M extends MethodName> = Methods[M]["request"];
-export type ResponseOf<M extends MethodName> = Methods[M]["response"];
-/** The methods that are answered there. */
-export type MethodsBy<By extends AnsweredBy> = { [M in MethodName]: Methods[M]["by"] extends By ? M : never }[MethodName];
+export type MethodRequest<M extends MethodName> = Methods[M]["request"];
+export type MethodResponse<M extends MethodName> = Methods[M]["response"];
+/** The names of the methods that have the given handler role. */
+export type MethodsBy<By extends MethodHandlerRole> = { [M in MethodName]: Methods[M]["by"] extends By ? M : never }[MethodName];

@@ -1,37 +1,42 @@
 import type { CatalogNode, ServiceInstance } from "./catalog.ts";
 
-/** What a node or a service offers to whoever wants to reach it; each may be empty. */
+/** The addresses at which a node or service can be reached. Each may be empty. */
 export interface OfferedAddresses {
-  /** What holds when nothing else is said: an IP or a name. */
+  /** The default address: an IP address or a host name. */
   readonly usual: string;
   readonly v4: string;
   readonly v6: string;
 }
 
 /**
- * A node's addresses, `far` those for who is in another datacenter and translates. What is tagged for the LAN stays where nothing is tagged for the WAN of
- * that family, and a tag that is there counts though it is empty: seen on Consul 1.8.7, in HTTP and DNS alike. Consul docs, `translate_wan_addrs`.
+ * Returns a node's addresses. `useWan` selects the WAN addresses for a caller in another datacenter
+ * (`translate_wan_addrs`). The LAN tag is the fallback if there is no WAN tag for that family, and
+ * a tag that is present applies even if it is empty. This matches Consul 1.8.7 for both HTTP and
+ * DNS.
  */
-export function nodeAddresses({ address, taggedAddresses }: Pick<CatalogNode, "address" | "taggedAddresses">, far: boolean): OfferedAddresses {
-  return offered(address, (tag) => taggedAddresses?.[tag], far);
+export function nodeAddresses({ address, taggedAddresses }: Pick<CatalogNode, "address" | "taggedAddresses">, useWan: boolean): OfferedAddresses {
+  return selectAddresses(address, (tag) => taggedAddresses?.[tag], useWan);
 }
 
-/** The same of a service. */
-export function serviceAddresses({ address, taggedAddresses }: Pick<ServiceInstance, "address" | "taggedAddresses">, far: boolean): OfferedAddresses {
-  return offered(address, (tag) => taggedAddresses?.[tag]?.address, far);
+/** Like `nodeAddresses`, but for a service. */
+export function serviceAddresses({ address, taggedAddresses }: Pick<ServiceInstance, "address" | "taggedAddresses">, useWan: boolean): OfferedAddresses {
+  return selectAddresses(address, (tag) => taggedAddresses?.[tag]?.address, useWan);
 }
 
-/** The port that goes with them: of the tags `wan` alone has a say, and not with port 0. */
-export function reachedPort({ port, taggedAddresses }: Pick<ServiceInstance, "port" | "taggedAddresses">, far: boolean): number {
-  return (far && taggedAddresses?.["wan"]?.port) || port;
+/**
+ * Returns a service's port. Only the `wan` tagged address can override it, and only with a non-zero
+ * port.
+ */
+export function getEffectivePort({ port, taggedAddresses }: Pick<ServiceInstance, "port" | "taggedAddresses">, useWan: boolean): number {
+  return (useWan && taggedAddresses?.["wan"]?.port) || port;
 }
 
-/** The one that answers a question for any address: IPv6 before IPv4 before what is usual. */
-export function anyAddress({ usual, v4, v6 }: OfferedAddresses): string {
+/** Picks the address for a query that accepts any family: IPv6, then IPv4, then the default. */
+export function getPreferredAddress({ usual, v4, v6 }: OfferedAddresses): string {
   return v6 || v4 || usual;
 }
 
-function offered(own: string, tagged: (tag: string) => string | undefined, far: boolean): OfferedAddresses {
-  const of = (tag: string): string | undefined => (far ? tagged(`wan${tag}`) : undefined) ?? (tag === "" ? own : tagged(`lan${tag}`));
+function selectAddresses(defaultAddress: string, tagged: (tag: string) => string | undefined, useWan: boolean): OfferedAddresses {
+  const of = (tag: string): string | undefined => (useWan ? tagged(`wan${tag}`) : undefined) ?? (tag === "" ? defaultAddress : tagged(`lan${tag}`));
   return { usual: of("") ?? "", v4: of("_ipv4") ?? "", v6: of("_ipv6") ?? "" };
 }

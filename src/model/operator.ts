@@ -1,4 +1,4 @@
-/** Autopilot's settings. Consul api-docs, operator/autopilot. */
+/** Autopilot configuration, as in Consul's `operator/autopilot` API. */
 export interface AutopilotConfig {
   readonly cleanupDeadServers: boolean;
   readonly lastContactThresholdMs: number;
@@ -48,7 +48,10 @@ export interface OperatorHealth {
   readonly servers: readonly ServerHealth[];
 }
 
-/** A prepared query as it is kept: Consul's JSON of `Service`, `DNS` and `Template`, decoded and checked by whoever wrote it. */
+/**
+ * A stored prepared query, with Consul's `Service`, `DNS` and `Template` fields. It is validated
+ * before it is written.
+ */
 export interface PreparedQuery {
   readonly id: string;
   readonly name: string;
@@ -71,7 +74,7 @@ export interface PreparedQuery {
   readonly modifyIndex: number;
 }
 
-/** What a server tells of itself. */
+/** A server's self-reported status. */
 export interface ServerStats {
   readonly id: string;
   readonly name: string;
@@ -79,17 +82,19 @@ export interface ServerStats {
   readonly version: string;
   readonly lastTerm: number;
   readonly lastIndex: number;
-  /** Milliseconds since it last heard from the leader; `undefined` when never. */
+  /** Milliseconds since the last contact with the leader, or `undefined` if there has been none. */
   readonly lastContactMs: number | undefined;
-  /** Its RPC address as it knows it itself. */
+  /** The RPC address that the server advertises. */
   readonly address: string;
-  /** Whether its log is empty: only such a server may be added to a cluster that does not know its id. */
+  /**
+   * Whether the server's log is empty. A cluster accepts a server with an unknown ID only if it is.
+   */
   readonly empty: boolean;
-  /** Ids of the servers of its cluster, as its log has them. */
+  /** IDs of the servers in its cluster, according to its log. */
   readonly servers: readonly string[];
-  /** Up to which version it reads the log; missing from servers of an earlier version. */
+  /** Highest log format version that the server can read. Older servers omit it. */
   readonly logVersion?: number;
-  /** Its part in raft; missing from servers of an earlier version. */
+  /** The server's Raft role and progress. Older servers omit it. */
   readonly raft?: RaftProgress;
 }
 
@@ -100,7 +105,7 @@ export interface RaftProgress {
   readonly appliedIndex: number;
 }
 
-/** A server of the cluster; `stats` is missing when it does not answer. */
+/** A server in the cluster. `stats` is `undefined` if it did not respond. */
 export interface RaftServerState {
   readonly id: string;
   readonly name: string;
@@ -109,17 +114,20 @@ export interface RaftServerState {
   readonly stats: ServerStats | undefined;
 }
 
-/** The way of one entry to its commit, as its leader saw it. Times are milliseconds since it was appended. */
+/**
+ * The replication timeline of one log entry, as observed by the leader. Times are milliseconds
+ * since the entry was appended.
+ */
 export interface EntryTrace {
   readonly leader: string;
   readonly index: number;
   readonly term: number;
   readonly bytes: number;
-  /** How many entries went the same way with it. */
+  /** Number of entries in the same batch. */
   readonly batch: number;
-  /** On the leader's own disk. */
+  /** When the entry was synced to the leader's disk. */
   readonly syncedMs: number | undefined;
-  /** When each other server said that it has it on its disk, the quickest first. */
+  /** When each follower acknowledged that it had persisted the entry, fastest first. */
   readonly followers: readonly { readonly id: string; readonly ms: number }[];
   readonly committedMs: number;
   readonly appliedMs: number;

@@ -1,19 +1,25 @@
-/** How a read may be answered. Consul api-docs, consistency modes. */
+/** The consistency mode of a read, as defined by Consul. */
 export type Consistency = "default" | "stale" | "consistent";
 
-/** What comes with every read. */
+/** Options common to all reads. */
 export interface ReadOptions {
-  /** Empty: this server's own. */
+  /** Empty for the local datacenter. */
   readonly datacenter: string;
   readonly token: string;
   readonly consistency: Consistency;
-  /** With `stale`: an answer older than this is asked of the leader instead; `undefined`: no bound. */
+  /**
+   * Maximum staleness of a `stale` read before it is forwarded to the leader, or `undefined` for no
+   * limit.
+   */
   readonly maxStaleMs: number | undefined;
-  /** Answer when the index is above this; 0: at once. A uint64 text beyond 2^53 arrives as the largest safe integer. */
+  /**
+   * Blocks until the index exceeds this value; 0 returns immediately. Values above 2^53 are clamped
+   * to the largest safe integer.
+   */
   readonly minIndex: number;
-  /** How long to wait for that; 0 stands for the default of 5 minutes. */
+  /** Maximum time to block. 0 selects the default of 5 minutes. */
   readonly maxWaitMs: number;
-  /** A filter expression; empty: none. */
+  /** A filter expression, or empty for none. */
   readonly filter: string;
 }
 
@@ -22,16 +28,16 @@ export interface WriteOptions {
   readonly token: string;
 }
 
-/** What every read tells besides its value. */
+/** Metadata returned with every read. */
 export interface ReadMeta {
   readonly index: number;
-  /** Milliseconds since the answering server last heard from the leader; 0 on the leader. */
+  /** Milliseconds since the responding server last heard from the leader, or 0 on the leader. */
   readonly lastContactMs: number;
   readonly knownLeader: boolean;
 }
 
-/** A read's answer. */
-export interface Read<T> {
+/** The result of a read. */
+export interface ReadResponse<T> {
   readonly value: T;
   readonly meta: ReadMeta;
 }

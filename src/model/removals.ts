@@ -1,21 +1,26 @@
 /**
- * Which removals from the catalog concern what an agent writes there: those later than so many milliseconds since 1970. 0: any (the catalog
- * had it since it was registered, so whoever removed it meant it); `HEEDS_NO_REMOVAL`: none (it was registered anew and was not there yet).
+ * Determines which catalog removals apply to an agent's write: those later than the cutoff, in Unix
+ * milliseconds. 0 means that all removals apply, because the entry has been synced since it was
+ * registered, so any removal was deliberate. `IGNORE_REMOVALS_CUTOFF` means that none apply,
+ * because the entry was just registered and has not been synced yet.
  */
 export interface RemovalCutoffs extends Times {
-  /** When each was registered. A removal that came with a restored snapshot may be older than that, and does not concern it then. */
+  /**
+   * Registration times. A removal from a restored snapshot does not apply if it predates the
+   * registration.
+   */
   readonly registered?: Times | undefined;
 }
 
-/** Milliseconds since 1970. */
+/** Unix times in milliseconds. */
 interface Times {
   readonly service: number;
-  /** One for each check, in their order. */
+  /** One time per check, in the order of the checks. */
   readonly checks: readonly number[];
 }
 
-/** Of `RemovalCutoffs`: later than any time. */
-export const HEEDS_NO_REMOVAL = Number.MAX_SAFE_INTEGER;
+/** A cutoff later than any time, so that no removal applies. */
+export const IGNORE_REMOVALS_CUTOFF = Number.MAX_SAFE_INTEGER;
 
 /**
  * Translates an agent's cutoffs to the leader's clock, which stamps removals. `sentAt` is the
@@ -24,25 +29,33 @@ export const HEEDS_NO_REMOVAL = Number.MAX_SAFE_INTEGER;
  */
 export function translateCutoffs(cutoffs: RemovalCutoffs, sentAt: number | undefined, now: number): RemovalCutoffs {
   if (sentAt === undefined) return cutoffs;
-  const translate = (time: number): number => (time === 0 || time === HEEDS_NO_REMOVAL ? time : Math.max(1, Math.round(time - sentAt + now)));
+  const translate = (time: number): number => (time === 0 || time === IGNORE_REMOVALS_CUTOFF ? time : Math.max(1, Math.round(time - sentAt + now)));
   const translateAll = ({ service, checks }: Times): Times => ({ service: translate(service), checks: checks.map(translate) });
   return { ...translateAll(cutoffs), registered: cutoffs.registered && translateAll(cutoffs.registered) };
 }
 
-/** Ids of what was not written, since somebody has removed it for good. */
-export interface Removed {
+/**
+ * IDs of the services and checks that were not written because they had been permanently removed.
+ */
+export interface RemovedCatalogIds {
   readonly services: readonly string[];
   readonly checks: readonly string[];
 }
 
-/** A service or a check (the other id is empty) that somebody took out of the catalog for good: its own agent may not know yet. */
+/**
+ * A tombstone for a service or check (the other ID is empty) that was permanently removed from the
+ * catalog. Its agent may not know about the removal yet.
+ */
 export interface Removal {
   readonly node: string;
   readonly serviceId: string;
   readonly checkId: string;
-  /** Milliseconds since 1970, by the clock of the leader that took it. */
+  /** Unix time in milliseconds, by the clock of the leader that accepted the removal. */
   readonly at: number;
   readonly index: number;
-  /** It came with a snapshot that somebody restored: what it was about may have been registered anew since. */
+  /**
+   * True if the removal came from a restored snapshot, in which case the entry may have been
+   * registered again since.
+   */
   readonly restored?: boolean | undefined;
 }

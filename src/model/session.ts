@@ -1,25 +1,28 @@
 /** What happens to a session's locks when it ends. */
 export type SessionBehavior = "release" | "delete";
 
-/** A session as it is asked for: whoever leads the cluster looks at its words. Consul api-docs, sessions. */
+/** A request to create a session, which the leader validates. */
 export interface SessionRequest extends Omit<Session, "behavior" | "createIndex" | "modifyIndex"> {
-  /** A `SessionBehavior`; empty: `release`. */
+  /** A `SessionBehavior`, or empty for `release`. */
   readonly behavior: string;
 }
 
-/** A session. Consul api-docs, sessions. */
+/** A session, as defined by Consul's session API. */
 export interface Session {
   readonly id: string;
   readonly name: string;
   readonly node: string;
-  /** Nanoseconds, as the API gives it; 60 s at most. */
+  /** Lock delay in nanoseconds, as in the API. At most 60 seconds. */
   readonly lockDelayNs: number;
   readonly behavior: SessionBehavior;
-  /** As it was given, a Go duration; empty: no TTL. */
+  /** The TTL as submitted, in Go duration format, or empty for none. */
   readonly ttl: string;
   readonly nodeChecks: readonly string[];
   readonly serviceChecks: readonly { readonly id: string; readonly namespace: string }[] | undefined;
-  /** The list of old clients: bound to like `nodeChecks`, shown only when it was given. */
+  /**
+   * Legacy check list from older clients. It acts like `nodeChecks` and is returned only if it was
+   * set.
+   */
   readonly checks?: readonly string[];
   readonly createIndex: number;
   readonly modifyIndex: number;

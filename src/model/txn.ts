@@ -2,19 +2,22 @@ import type { CatalogNode, Check, ServiceInstance } from "./catalog.ts";
 import type { KvEntry, KvRead, KvWrite } from "./kv.ts";
 
 type Unindexed<T> = Omit<T, "createIndex" | "modifyIndex">;
-/** What node, service and check operations of a transaction can do. */
+/** The verbs of node, service and check operations in a transaction. */
 export type CatalogVerb = "get" | "set" | "cas" | "delete" | "delete-cas";
 
-/** One operation of a transaction. Consul api-docs, transactions. */
+/** One operation in a transaction. */
 export type TxnOp =
   | { readonly kind: "kv"; readonly op: KvWrite | KvRead }
   | { readonly kind: "node"; readonly verb: CatalogVerb; readonly node: Unindexed<CatalogNode>; readonly index: number }
   | { readonly kind: "service"; readonly verb: CatalogVerb; readonly service: Unindexed<ServiceInstance>; readonly index: number }
   | { readonly kind: "check"; readonly verb: CatalogVerb; readonly check: Unindexed<Check>; readonly index: number }
-  /** What cannot be done, such as a verb that does not exist: fails the transaction with `what`, in its place among the others. */
+  /**
+   * An invalid operation, such as one with an unknown verb. It fails the transaction at its
+   * position, with the message in `what`.
+   */
   | { readonly kind: "refused"; readonly what: string };
 
-/** KV results of writes come without their value. */
+/** The result of one operation. Results of KV writes omit the value. */
 export type TxnResult =
   | { readonly kind: "kv"; readonly entry: KvEntry; readonly withValue: boolean }
   | { readonly kind: "node"; readonly node: CatalogNode }
@@ -26,8 +29,8 @@ export interface TxnError {
   readonly what: string;
 }
 
-/** `errors` not empty: nothing was done, and `results` is empty. */
-export interface TxnAnswer {
+/** The result of a transaction. If there are errors, nothing was applied and `results` is empty. */
+export interface TxnResponse {
   readonly results: readonly TxnResult[];
   readonly errors: readonly TxnError[];
 }

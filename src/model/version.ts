@@ -1,4 +1,7 @@
-/** The version of Consul whose behaviour this is: what clients ask for in `agent/self` and see in the catalog. */
+/**
+ * The Consul version that Kvorum is compatible with. Clients see it in `agent/self` and in the
+ * catalog.
+ */
 export const consulVersion = "1.8.7";
-/** Kvorum's own, as in `package.json`. */
+/** Kvorum's version, which must match `package.json`. */
 export const version = "0.1.0";

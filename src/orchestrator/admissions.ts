@@ -1,7 +1,7 @@
 import { timingSafeEqual } from "node:crypto";
 import { KvorumError } from "../lib/util/errors.ts";
 import type { SerialQueue } from "../lib/util/serial-queue.ts";
-import { type Admission, type Admitted, type ClusterRow, type NodeRole, type NodeRow, newSwarmId, type SwarmChange } from "../model/index.ts";
+import { type NodeAdmissionRequest, type NodeAdmissionResult, type ClusterRow, type NodeRole, type NodeRow, newSwarmId, type SwarmChange } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
 import { MAX_ADMISSION_BATCH, MAX_WAITING_ADMISSIONS } from "./limits.ts";
@@ -15,8 +15,8 @@ interface Decision {
 }
 
 interface PendingAdmission {
-  readonly admission: Admission;
-  readonly settle: (admitted: Admitted) => void;
+  readonly admission: NodeAdmissionRequest;
+  readonly settle: (admitted: NodeAdmissionResult) => void;
   readonly fail: (error: unknown) => void;
 }
 
@@ -43,7 +43,7 @@ export class Admissions {
    * Returns the agent's existing node or creates one. Rejects like `admit`, or with
    * `too-many-requests`.
    */
-  take(admission: Admission): Promise<Admitted> {
+  take(admission: NodeAdmissionRequest): Promise<NodeAdmissionResult> {
     if (this.#waiting.length >= MAX_WAITING_ADMISSIONS)
       return Promise.reject(new KvorumError("too-many-requests", "Too many concurrent join requests; try again later"));
     return new Promise((settle, fail) => {
@@ -103,7 +103,7 @@ export class Admissions {
  * Admits one agent as a node, or returns its existing node. Rejects with `permission-denied` if the
  * secret is wrong or the node was removed, and with `unavailable` if the cluster is not ready.
  */
-export function admit(context: OrchestratorContext, admission: Admission): Promise<Admitted> {
+export function admit(context: OrchestratorContext, admission: NodeAdmissionRequest): Promise<NodeAdmissionResult> {
   return new Admissions(context, { run: (task) => task() }).take(admission);
 }
 
@@ -114,7 +114,7 @@ export function admit(context: OrchestratorContext, admission: Admission): Promi
 function decide(
   context: OrchestratorContext,
   { view, known }: { readonly view: SwarmView; readonly known: readonly NodeRow[] },
-  admission: Admission,
+  admission: NodeAdmissionRequest,
 ): Decision {
   const { cluster } = view;
   if (cluster === undefined) throw new KvorumError("unavailable", "The cluster is still starting");
@@ -137,8 +137,8 @@ function decide(
 function buildAdmissionResult(
   { datacenter }: OrchestratorContext,
   { cluster }: SwarmView,
-  { node, managers }: { readonly node: NewRow; readonly managers: Admitted["managers"] },
-): Admitted {
+  { node, managers }: { readonly node: NewRow; readonly managers: NodeAdmissionResult["managers"] },
+): NodeAdmissionResult {
   return { nodeId: node.id, role: node.spec.Role, cluster: { id: cluster?.id ?? "" }, datacenter, managers };
 }
 
@@ -157,7 +157,7 @@ function sameSecret(actual: string, expected: string): boolean {
  * Takes the name from the gossip pool instead of the caller, because the name determines which
  * tokens may act for the node.
  */
-function getMemberIdentity(context: OrchestratorContext, cluster: ClusterRow, { agentId }: Admission): { readonly role: NodeRole; readonly agentName: string } {
+function getMemberIdentity(context: OrchestratorContext, cluster: ClusterRow, { agentId }: NodeAdmissionRequest): { readonly role: NodeRole; readonly agentName: string } {
   if (cluster.removedAgents?.[agentId] !== undefined)
     throw new KvorumError("permission-denied", "This node was removed from the swarm: let it leave, then join with a token");
   const member = context.members().find(({ id, status }) => id === agentId && status === "alive");
@@ -166,7 +166,7 @@ function getMemberIdentity(context: OrchestratorContext, cluster: ClusterRow, { 
 }
 
 /** Any node can gossip that it is a server, but only one with a manager's certificate gets a vote. */
-function requireVoter(context: OrchestratorContext, { agentId }: Admission): void {
+function requireVoter(context: OrchestratorContext, { agentId }: NodeAdmissionRequest): void {
   if (context.members().some(({ id, voter }) => id === agentId && voter)) return;
   throw new KvorumError("unavailable", "This server is not yet a voting member of the cluster");
 }
@@ -181,7 +181,7 @@ function groupNodesByAgent(view: SwarmView, agentIds: ReadonlySet<string>): Read
  * Rejects a join that would replace a running node. Agent IDs are self-reported, so a copied data
  * directory or an attacker with a token could otherwise take over a node.
  */
-function rejectDuplicateAgentId(known: readonly NodeRow[], { agentId, address }: Admission, role: NodeRole): void {
+function rejectDuplicateAgentId(known: readonly NodeRow[], { agentId, address }: NodeAdmissionRequest, role: NodeRole): void {
   const taken = known.find(({ status, spec }) => status.state === "ready" && (status.address !== address || (spec.Role === "manager" && role === "worker")));
   if (taken === undefined) return;
   throw new KvorumError(
@@ -190,7 +190,7 @@ function rejectDuplicateAgentId(known: readonly NodeRow[], { agentId, address }:
   );
 }
 
-function newNode({ platform }: OrchestratorContext, { agentId, agentName, address, managerAddress, availability }: Admission, role: NodeRole): NewRow {
+function newNode({ platform }: OrchestratorContext, { agentId, agentName, address, managerAddress, availability }: NodeAdmissionRequest, role: NodeRole): NewRow {
   return {
     id: newSwarmId(platform.random),
     spec: { Labels: {}, Role: role, Availability: availability },
@@ -229,7 +229,7 @@ async function write(context: OrchestratorContext, changes: readonly SwarmChange
   if (conflicts.length > 0) throw new KvorumError("unavailable", "The cluster changed meanwhile");
 }
 
-function listManagers(view: SwarmView): Admitted["managers"] {
+function listManagers(view: SwarmView): NodeAdmissionResult["managers"] {
   const managers: { nodeId: string; address: string }[] = [];
   for (const [, { id, spec, managerAddress = "" }] of view.nodes.entries())
     if (spec.Role === "manager" && managerAddress !== "") managers.push({ nodeId: id, address: managerAddress });

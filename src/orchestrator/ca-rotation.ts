@@ -1,6 +1,6 @@
 import { getCertificateDigest } from "../lib/pki/index.ts";
 import { pause } from "../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
@@ -26,7 +26,7 @@ export function watchCaRotation(context: OrchestratorContext, term: Scope): void
           context.logger.info("All nodes have certificates from the new CA");
         } catch (error) {
           if (!(error instanceof KvorumError)) throw error;
-          context.logger.warn("Failed to complete the CA rotation; retrying", { error: messageOf(error) });
+          context.logger.warn("Failed to complete the CA rotation; retrying", { error: getErrorMessage(error) });
           await pause(context.platform.clock, PLAN_RETRY_MS, signal);
         }
       }

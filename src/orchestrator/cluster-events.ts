@@ -1,4 +1,4 @@
-import { differences } from "../lib/util/cow-diff.ts";
+import { diffTrees } from "../lib/util/cow-diff.ts";
 import type { FrozenTree } from "../lib/util/cow-tree.ts";
 import { deepEqual } from "../lib/util/deep-equal.ts";
 import type { ClusterEvent, NodeRow, ServiceRow, SwarmTable } from "../model/index.ts";
@@ -57,7 +57,7 @@ function changes<R>(
   detail: (old: R, now: R) => Attributes | undefined = () => ({}),
 ): readonly ClusterEvent[] {
   const found: ClusterEvent[] = [];
-  for (const { key: id, before: old, after: now } of differences(before, after)) {
+  for (const { key: id, before: old, after: now } of diffTrees(before, after)) {
     const row = now ?? old;
     if (row === undefined) continue;
     const action = old === undefined ? "create" : now === undefined ? "remove" : "update";

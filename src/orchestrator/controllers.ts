@@ -1,5 +1,5 @@
 import { parseAddress, pause } from "../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { SwarmChange } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
@@ -42,7 +42,7 @@ export class Controllers {
           await this.#reconcile(planner, nodePlanner, nodes, signal);
         } catch (error) {
           if (signal.aborted || !(error instanceof KvorumError)) throw error;
-          logger.warn("Failed to write the plan; retrying", { error: messageOf(error) });
+          logger.warn("Failed to write the plan; retrying", { error: getErrorMessage(error) });
           await pause(platform.clock, PLAN_RETRY_MS, signal);
           wake.call();
         }

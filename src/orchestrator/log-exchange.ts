@@ -1,13 +1,13 @@
 import type { Clock } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import type { LogPiece } from "../model/index.ts";
+import type { TaskLogChunk } from "../model/index.ts";
 import { LOG_SESSION_MS, MAX_LOG_BUFFER_BYTES, MAX_LOG_SESSIONS } from "./limits.ts";
 
 /** Approximate memory of a line besides its text, so that empty lines count too. */
 const LINE_OVERHEAD_BYTES = 160;
 
 interface Session {
-  pieces: LogPiece[];
+  pieces: TaskLogChunk[];
   bytes: number;
   /** Callbacks that wake readers waiting for data and writers waiting for buffer space. */
   readonly waiting: Set<() => void>;
@@ -38,7 +38,7 @@ export class LogExchange {
    * Returns buffered chunks, waiting up to `waitMs` for some. `begin` opens the session. Rejects
    * with `unavailable` if the session is unknown to this leader or has ended.
    */
-  async take({ session: id, begin, waitMs }: { readonly session: string; readonly begin: boolean; readonly waitMs: number }): Promise<readonly LogPiece[]> {
+  async take({ session: id, begin, waitMs }: { readonly session: string; readonly begin: boolean; readonly waitMs: number }): Promise<readonly TaskLogChunk[]> {
     const session = begin ? this.#begin(id) : this.#sessions.get(id);
     if (session === undefined) throw new KvorumError("unavailable", "The leader has changed: request the logs again");
     this.#resetIdleTimer(id, session);
@@ -54,7 +54,7 @@ export class LogExchange {
    * Buffers chunks and resolves when there is space for more. Resolves to `false` if the session
    * has ended.
    */
-  async push(id: string, pieces: readonly LogPiece[]): Promise<boolean> {
+  async push(id: string, pieces: readonly TaskLogChunk[]): Promise<boolean> {
     const session = this.#sessions.get(id);
     if (session === undefined) return false;
     session.pieces.push(...pieces);

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { differences } from "../lib/util/cow-diff.ts";
+import { diffTrees } from "../lib/util/cow-diff.ts";
 import type { NodeAddresses } from "../model/index.ts";
 import type { SwarmView } from "../server/state/index.ts";
 
@@ -25,7 +25,7 @@ export class NodeAddressList {
   #hasChanged(nodes: SwarmView["nodes"]): boolean {
     if (this.#nodes === undefined) return true;
     if (this.#nodes === nodes) return false;
-    for (const { before, after } of differences(this.#nodes, nodes)) if (before?.status.address !== after?.status.address) return true;
+    for (const { before, after } of diffTrees(this.#nodes, nodes)) if (before?.status.address !== after?.status.address) return true;
     return false;
   }
 }

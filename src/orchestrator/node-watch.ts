@@ -1,4 +1,4 @@
-import { differences } from "../lib/util/cow-diff.ts";
+import { diffTrees } from "../lib/util/cow-diff.ts";
 import type { FrozenTree } from "../lib/util/cow-tree.ts";
 import type { NodeRow } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
@@ -45,7 +45,7 @@ export class NodeWatch implements Disposable {
       if (this.#membersChanged) this.#schedulePoll();
       // An agent that just joined is not in the cached member list yet.
       const isListed = (node: NodeRow): boolean => !this.#membersChanged || this.#members.has(node.agentId);
-      return [...differences(before, nodes)].flatMap(({ after }) => (after !== undefined && isListed(after) ? [after] : []));
+      return [...diffTrees(before, nodes)].flatMap(({ after }) => (after !== undefined && isListed(after) ? [after] : []));
     }
     this.#membersChanged = false;
     const { clock } = this.#context.platform;
@@ -55,7 +55,7 @@ export class NodeWatch implements Disposable {
     this.#nextListAt = began + Math.min(MAX_MEMBER_PAUSE_MS, Math.max(MEMBER_PAUSE_MS, MEMBER_PAUSE_FACTOR * (clock.now() - began)));
     const rows = [...nodes.entries()].map(([, node]) => node);
     if (before === undefined) return rows;
-    const changed = new Set([...differences(before, nodes)].map(({ key }) => key));
+    const changed = new Set([...diffTrees(before, nodes)].map(({ key }) => key));
     return rows.filter(({ id, agentId }) => changed.has(id) || known.get(agentId) !== this.#members.get(agentId));
   }
 

@@ -1,5 +1,5 @@
 import { pause } from "../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../lib/util/errors.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type { NodeRole, NodeRow, SwarmChange } from "../model/index.ts";
 import type { Member, OrchestratorContext } from "../server/index.ts";
@@ -39,7 +39,7 @@ async function tryWrite({ write, logger }: OrchestratorContext, changes: readonl
     return true;
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    logger.warn("Failed to write node roles; retrying", { error: messageOf(error) });
+    logger.warn("Failed to write node roles; retrying", { error: getErrorMessage(error) });
     return false;
   }
 }

@@ -1,6 +1,6 @@
 import { pause } from "../lib/platform/index.ts";
 import { KvorumError } from "../lib/util/errors.ts";
-import { newSwarmId, type TrafficChanges, type TrafficQuestion } from "../model/index.ts";
+import { newSwarmId, type TrafficChanges, type TrafficRequest } from "../model/index.ts";
 import type { OrchestratorContext } from "../server/index.ts";
 import { TRAFFIC_ACK_TIMEOUT_MS, TRAFFIC_POLLER_IDLE_MS } from "./limits.ts";
 import { NodeAddressList } from "./node-addresses.ts";
@@ -78,7 +78,7 @@ export class TrafficDirectory {
     return this.#subscribers.get(nodeId)?.closed[port] ?? "";
   }
 
-  async changes({ nodeId, seen, busy, closed = {}, partial = false, nodesDigest, waitMs }: TrafficQuestion): Promise<TrafficChanges> {
+  async changes({ nodeId, seen, busy, closed = {}, partial = false, nodesDigest, waitMs }: TrafficRequest): Promise<TrafficChanges> {
     const [name, version] = seen.split("/");
     const known = name === this.#epochId ? Number(version) : 0;
     const subscriber = this.#subscribers.get(nodeId) ?? { version: 0, busy: new Set(), closed: {}, waiting: 0, gone: undefined };

@@ -1,4 +1,4 @@
-import { differences } from "../lib/util/cow-diff.ts";
+import { diffTrees } from "../lib/util/cow-diff.ts";
 import { CowTree } from "../lib/util/cow-tree.ts";
 import { deepEqual } from "../lib/util/deep-equal.ts";
 import { BadRequestError } from "../lib/util/errors.ts";
@@ -51,7 +51,7 @@ export class TrafficTable {
     const before = this.#view;
     if (before?.index === view.index) return;
     this.#view = view;
-    for (const { key } of differences(before?.services ?? new CowTree<ServiceRow>().freeze(), view.services)) this.#readService(view, key);
+    for (const { key } of diffTrees(before?.services ?? new CowTree<ServiceRow>().freeze(), view.services)) this.#readService(view, key);
     // On the first call, tasks were loaded with their services. Scanning them again would block a
     // new leader for seconds.
     if (before !== undefined) this.#applyTaskChanges(before, view);
@@ -59,12 +59,12 @@ export class TrafficTable {
   }
 
   #applyTaskChanges(before: SwarmView, view: SwarmView): void {
-    for (const { key, before: old, after } of differences(before.tasks, view.tasks)) {
+    for (const { key, before: old, after } of diffTrees(before.tasks, view.tasks)) {
       if (after === undefined || hasEnded(after)) this.#leaving.delete(key);
       const { serviceId = "" } = after ?? old ?? {};
       if (this.#entries.has(serviceId) && (isRoutable(old) || isRoutable(after))) this.#setTask(serviceId, key, toBackend(view, after));
     }
-    for (const { key, before: old, after } of differences(before.nodes, view.nodes)) {
+    for (const { key, before: old, after } of diffTrees(before.nodes, view.nodes)) {
       const isEngineUnchanged = old?.description?.EngineOutage === after?.description?.EngineOutage;
       if (isEngineUnchanged && old?.status.state === after?.status.state && old?.status.address === after?.status.address) continue;
       for (const task of view.tasksOfNode(key)) this.#setTask(task.serviceId, task.id, toBackend(view, task));

@@ -1,6 +1,6 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
 import type { Clock } from "../lib/platform/index.ts";
-import type { RequestOf } from "../model/index.ts";
+import type { MethodRequest } from "../model/index.ts";
 import { BOOTSTRAP_PROMISE_TTL_MS } from "./limits.ts";
 
 /**
@@ -20,7 +20,7 @@ export class BootstrapPromises {
   /**
    * Makes the promise and returns an empty string, or returns the reason for rejecting the request.
    */
-  requestPromise({ founder, servers }: RequestOf<"Status.Pledge">): string {
+  requestPromise({ founder, servers }: MethodRequest<"Status.Pledge">): string {
     const { id, lastLogIndex, snapshotIndex } = this.#raft.status();
     const wanted = [...servers].sort().join();
     const now = this.#clock.now();

@@ -1,5 +1,5 @@
-import { Recurring } from "../lib/platform/index.ts";
-import { messageOf } from "../lib/util/errors.ts";
+import { RecurringTask } from "../lib/platform/index.ts";
+import { getErrorMessage } from "../lib/util/errors.ts";
 import { Scope } from "../lib/util/scope.ts";
 import type { ServerContext } from "./context.ts";
 import type { Member } from "./interfaces.ts";
@@ -15,7 +15,7 @@ export class ClusterBootstrapper implements AsyncDisposable {
   readonly #context: ServerContext;
   readonly #expect: number;
   readonly #scope = new Scope();
-  readonly #loop: Recurring;
+  readonly #loop: RecurringTask;
   #lastWarning = "";
 
   constructor(context: ServerContext, expect: number) {
@@ -23,11 +23,11 @@ export class ClusterBootstrapper implements AsyncDisposable {
     this.#expect = expect;
     const { clock, random } = context.platform;
     this.#loop = this.#scope.use(
-      new Recurring({
+      new RecurringTask({
         clock,
         run: () => this.#poll(),
         pauseMs: () => BOOTSTRAP_POLL_MS + random.int(BOOTSTRAP_POLL_MS),
-        failed: (error) => this.#warnOnce(`Cannot bootstrap the cluster yet: ${messageOf(error)}`),
+        failed: (error) => this.#warnOnce(`Cannot bootstrap the cluster yet: ${getErrorMessage(error)}`),
       }),
     );
     if (expect <= 0) return;

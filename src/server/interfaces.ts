@@ -2,7 +2,7 @@ import type { RaftNode } from "../cluster/raft/index.ts";
 import type { Rpc } from "../cluster/rpc/index.ts";
 import type { Platform } from "../lib/platform/index.ts";
 import type { NodeId } from "../lib/util/ids.ts";
-import type { AutopilotConfig, Backend, DatacenterCoordinates, Happening, KeyringAnswer, RequestOf } from "../model/index.ts";
+import type { AutopilotConfig, Backend, DatacenterCoordinates, JournalPayload, KeyringPoolResponse, MethodRequest } from "../model/index.ts";
 import type { AccessSettings } from "./access/tokens.ts";
 import type { AuthMethodService, AutoConfigAuthRules } from "./auth-method-service.ts";
 import type { Member } from "./member.ts";
@@ -36,7 +36,7 @@ export interface MemberSource {
   /** Registers a listener for new suspicions. It is not called when a suspicion ends. */
   onSuspicion?(listener: () => void): Disposable;
   /** Registers a listener for membership events to record in the journal. */
-  onNews?(listener: (news: Happening) => void): Disposable;
+  onNews?(listener: (news: JournalPayload) => void): Disposable;
   /** Forces a failed member into the left state in all pools. Ignores unknown names. */
   dismiss(name: string): Promise<void>;
 }
@@ -61,7 +61,7 @@ export interface GossipPoolService {
    * Runs a keyring operation on the WAN pool (unless `localOnly`) and then on the LAN pool.
    * Failures are reported in each pool's response.
    */
-  keyring(request: Pick<RequestOf<"Operator.Keyring">, "operation" | "key" | "relayFactor" | "localOnly" | "options">): Promise<readonly KeyringAnswer[]>;
+  keyring(request: Pick<MethodRequest<"Operator.Keyring">, "operation" | "key" | "relayFactor" | "localOnly" | "options">): Promise<readonly KeyringPoolResponse[]>;
   /** Returns all datacenters, including the local one, nearest first. */
   datacenters(): readonly string[];
   datacenterCoordinates(): readonly DatacenterCoordinates[];

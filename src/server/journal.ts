@@ -1,5 +1,5 @@
 import { unreachable } from "../lib/util/assert.ts";
-import type { Happening, JournalPage, RequestOf } from "../model/index.ts";
+import type { JournalPayload, JournalPage, MethodRequest } from "../model/index.ts";
 import type { ServerContext } from "./context.ts";
 import { Journal } from "./event-log/index.ts";
 import type { ServerOptions } from "./interfaces.ts";
@@ -42,7 +42,7 @@ export function recordJournalEvents({ raft, journal, settings }: ServerContext, 
   };
 }
 
-function withoutValues(what: Happening): Happening {
+function withoutValues(what: JournalPayload): JournalPayload {
   return what.kind === "key" ? { ...what, value: undefined, before: undefined } : what;
 }
 
@@ -50,16 +50,16 @@ function withoutValues(what: Happening): Happening {
  * Returns the journal events that the token may read, blocking if there are none. Pauses briefly
  * after each wake-up, so that a busy store does not cause a busy loop.
  */
-export async function readJournal({ journal, access, platform: { clock } }: ServerContext, request: RequestOf<"Journal.Read">): Promise<JournalPage> {
+export async function readJournal({ journal, access, platform: { clock } }: ServerContext, request: MethodRequest<"Journal.Read">): Promise<JournalPage> {
   // An event reveals the name of its key, unless the request already names exactly that key.
-  const keyAccess = (what: Happening): "read" | "list" => (access.settings.needsKeyList && what.kind === "key" && what.key !== request.key ? "list" : "read");
-  const asked = { ...request, key: request.key };
+  const keyAccess = (what: JournalPayload): "read" | "list" => (access.settings.needsKeyList && what.kind === "key" && what.key !== request.key ? "list" : "read");
+  const query = { ...request, key: request.key };
   const until = clock.now() + Math.min(request.waitMs, MAX_JOURNAL_WAIT_MS);
   for (;;) {
     // Resolved again after each wait, in case the token was deleted or changed meanwhile.
     const authorizer = access.settings.enabled ? access.tokens.authorizer(request.options.token) : undefined;
-    const isVisible = (what: Happening): boolean => authorizer === undefined || canReadJournalEvent(authorizer, what, keyAccess(what));
-    const page = journal.read(asked, isVisible);
+    const isVisible = (what: JournalPayload): boolean => authorizer === undefined || canReadJournalEvent(authorizer, what, keyAccess(what));
+    const page = journal.read(query, isVisible);
     const remainingMs = until - clock.now();
     if (page.events.length > 0 || page.hasGap || remainingMs <= 0) return page;
     await waitForEvent(journal, clock, remainingMs);
@@ -86,7 +86,7 @@ type Authorizer = ReturnType<ServerContext["access"]["tokens"]["authorizer"]>;
  * Returns true if the token may see the event. Requires the same permissions as reading the
  * underlying data.
  */
-export function canReadJournalEvent(authorizer: Authorizer, what: Happening, keyAccess: "read" | "list" = "read"): boolean {
+export function canReadJournalEvent(authorizer: Authorizer, what: JournalPayload, keyAccess: "read" | "list" = "read"): boolean {
   switch (what.kind) {
     case "key":
       return authorizer.allows("key", what.key, keyAccess);

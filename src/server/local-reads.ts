@@ -1,4 +1,4 @@
-import type { ReadMeta, RequestOf } from "../model/index.ts";
+import type { ReadMeta, MethodRequest } from "../model/index.ts";
 import type { Access } from "./access/access.ts";
 import type { LocalExecution, PreparedQueryExecutor } from "./endpoints/query-execute.ts";
 import { READ_HANDLERS, type ReadMethodName, type ValueOf } from "./endpoints/reads.ts";
@@ -20,13 +20,13 @@ export interface LocalRead<M extends ReadMethodName> {
  * and wait options.
  */
 export interface LocalReads {
-  read<M extends ReadMethodName>(method: M, request: RequestOf<M>): LocalRead<M>;
+  read<M extends ReadMethodName>(method: M, request: MethodRequest<M>): LocalRead<M>;
   contact(): Omit<ReadMeta, "index">;
   /**
    * Executes a prepared query. Returns `undefined` if it needs to fail over to another datacenter.
    * Throws `not-found`.
    */
-  execute(request: RequestOf<"Query.Execute">): LocalExecution | undefined;
+  execute(request: MethodRequest<"Query.Execute">): LocalExecution | undefined;
   /** True if ACLs are enabled, in which case results can change without a change to the data. */
   readonly isGuarded: boolean;
 }

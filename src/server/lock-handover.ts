@@ -16,7 +16,7 @@ export interface LockWait {
 /** Handover state of a lock that was released and not yet reacquired. */
 interface ReleasedLock {
   /** The session that released the lock. */
-  by: string;
+  releasedBy: string;
   /** True if a waiter was notified and has not yet tried to acquire the lock. */
   isAwaited: boolean;
   /** Callbacks that resume the previous holder's deferred attempts. */
@@ -51,7 +51,7 @@ export class LockHandover {
     const now = this.#clock.now();
     if (!this.#isHandOver(wait, value) || (wait.since !== 0 && now - wait.since >= LOCK_HOLD_BACK_MS)) return false;
     if (!isLocked(value) && !this.#released.has(value)) {
-      this.#released.set(value, { by: "", isAwaited: true, deferredAttempts: [] });
+      this.#released.set(value, { releasedBy: "", isAwaited: true, deferredAttempts: [] });
       return false;
     }
     if (wait.since === 0) wait.since = now;
@@ -67,7 +67,7 @@ export class LockHandover {
   /** Records that `session` released the lock. `free` is the entry after the release. */
   recordRelease(free: KvEntry | undefined, session: string): void {
     const known = free === undefined ? undefined : this.#released.get(free);
-    if (known !== undefined) known.by = session;
+    if (known !== undefined) known.releasedBy = session;
   }
 
   /**
@@ -77,7 +77,7 @@ export class LockHandover {
   waitForTurn(session: string, key: KvEntry | undefined): Promise<void> | undefined {
     const free = key === undefined ? undefined : this.#released.get(key);
     if (free === undefined || !free.isAwaited) return undefined;
-    if (free.by === session) {
+    if (free.releasedBy === session) {
       return new Promise((resolve) => {
         free.deferredAttempts.push(resolve);
         this.#deadlines.add(LOCK_TURN_MS, resolve);

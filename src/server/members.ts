@@ -1,10 +1,10 @@
 import type { RaftNode } from "../cluster/raft/index.ts";
-import { perObject } from "../lib/util/per-object.ts";
+import { memoizeByObject } from "../lib/util/memoize.ts";
 import type { Member, MemberSource, PoolAgent } from "./interfaces.ts";
 import type { RaftMembers } from "./raft-members.ts";
 
 /** Converts a pool agent to a non-voting member. Only servers can vote. */
-const toNonVoter = perObject((agent: PoolAgent): Member => ({ ...agent, voter: false }));
+const toNonVoter = memoizeByObject((agent: PoolAgent): Member => ({ ...agent, voter: false }));
 
 interface PoolMembers {
   readonly pool: readonly PoolAgent[];

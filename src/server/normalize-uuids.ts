@@ -1,16 +1,16 @@
 import { normalizeUuid } from "../lib/util/uuid.ts";
-import type { AclWrite, KvRead, KvWrite, MethodName, RequestOf, TxnOp } from "../model/index.ts";
+import type { AclWrite, KvRead, KvWrite, MethodName, MethodRequest, TxnOp } from "../model/index.ts";
 
 /**
  * Converts the UUIDs that refer to server-generated objects to lower case, before authorization
  * and the log see them. Node IDs and token accessors may be chosen by clients and keep their
  * spelling; the state looks them up case-insensitively. Token secrets are compared exactly.
  */
-export function normalizeUuids<M extends MethodName>(method: M, request: RequestOf<M>): RequestOf<M> {
+export function normalizeUuids<M extends MethodName>(method: M, request: MethodRequest<M>): MethodRequest<M> {
   return NORMALIZERS[method]?.(request) ?? request;
 }
 
-const NORMALIZERS: { readonly [M in MethodName]?: (request: RequestOf<M>) => RequestOf<M> } = {
+const NORMALIZERS: { readonly [M in MethodName]?: (request: MethodRequest<M>) => MethodRequest<M> } = {
   "KV.Apply": (request) => ("session" in request.write ? { ...request, write: withSession(request.write) } : request),
   "Txn.Apply": withOps,
   "Txn.Read": withOps,

@@ -1,17 +1,17 @@
 import type { Logger, Platform } from "../lib/platform/index.ts";
 import type { Scope } from "../lib/util/scope.ts";
 import type {
-  Admission,
-  Admitted,
+  NodeAdmissionRequest,
+  NodeAdmissionResult,
   EngineRequest,
   EngineResponse,
-  LogPiece,
+  TaskLogChunk,
   NodeReport,
   SwarmChange,
-  SwarmWritten,
+  SwarmWriteResult,
   TaskReport,
   TrafficChanges,
-  TrafficQuestion,
+  TrafficRequest,
 } from "../model/index.ts";
 import type { Member } from "./member.ts";
 import type { SwarmView } from "./state/index.ts";
@@ -29,16 +29,16 @@ export interface OrchestratorService {
   /** `checkHost` is called before a write that grants host privileges, and throws to deny it. */
   request(request: EngineRequest, checkHost?: () => void): Promise<EngineResponse>;
   report(report: NodeReport): Promise<{ readonly known: boolean }>;
-  admit(admission: Admission): Promise<Admitted>;
+  admit(admission: NodeAdmissionRequest): Promise<NodeAdmissionResult>;
   /**
    * Adds task output to a log session. Resolves with `false` if the session no longer has a reader.
    */
-  publishLogs(session: string, pieces: readonly LogPiece[]): Promise<boolean>;
+  publishLogs(session: string, pieces: readonly TaskLogChunk[]): Promise<boolean>;
   /**
    * Returns a log session's buffered output, waiting up to `waitMs` for some. `begin` creates the
    * session.
    */
-  takeLogs(request: { readonly session: string; readonly begin: boolean; readonly waitMs: number }): Promise<readonly LogPiece[]>;
+  takeLogs(request: { readonly session: string; readonly begin: boolean; readonly waitMs: number }): Promise<readonly TaskLogChunk[]>;
   /** Allocates a network address for a standalone container. */
   attach(request: { readonly nodeId: string; readonly networkId: string; readonly address: string }): Promise<string>;
   /** Publishes the DNS names of an attached container on the network. */
@@ -48,7 +48,7 @@ export interface OrchestratorService {
    * Returns changes to task endpoints once they differ from the node's version, or when the wait
    * times out.
    */
-  traffic(request: TrafficQuestion): Promise<TrafficChanges>;
+  traffic(request: TrafficRequest): Promise<TrafficChanges>;
   /**
    * Drains traffic from a task. Resolves with `true` when no node routes to it, or `false` after
    * `waitMs`.
@@ -71,9 +71,9 @@ export interface OrchestratorContext {
    * Writes a batch, atomically if `whole` is set. Rejects with `not-leader`, `no-leader` or
    * `unavailable`.
    */
-  write(changes: readonly SwarmChange[], options: { readonly whole: boolean }): Promise<SwarmWritten>;
+  write(changes: readonly SwarmChange[], options: { readonly whole: boolean }): Promise<SwarmWriteResult>;
   /** Writes task statuses. Rejects with the same errors as `write`. */
-  report(reports: readonly TaskReport[]): Promise<SwarmWritten>;
+  report(reports: readonly TaskReport[]): Promise<SwarmWriteResult>;
   /** Returns this datacenter's agents and servers, according to gossip and Raft. */
   members(): readonly Member[];
   /** Registers a listener for members that join, change, fail, leave or are reaped. */

@@ -1,6 +1,6 @@
-import { Recurring, untilAligned } from "../lib/platform/index.ts";
-import { inBackground } from "../lib/util/background.ts";
-import { messageOf } from "../lib/util/errors.ts";
+import { RecurringTask, msUntilNextPeriod } from "../lib/platform/index.ts";
+import { runInBackground } from "../lib/util/background.ts";
+import { getErrorMessage } from "../lib/util/errors.ts";
 import type { ServerContext } from "./context.ts";
 import { PEER_DIAL_INTERVAL_MS } from "./limits.ts";
 
@@ -11,16 +11,16 @@ import { PEER_DIAL_INTERVAL_MS } from "./limits.ts";
 export class PeerDialer implements Disposable {
   readonly #context: ServerContext;
   readonly #joinAddresses: readonly string[];
-  readonly #loop: Recurring;
+  readonly #loop: RecurringTask;
 
   constructor(context: ServerContext, joinAddresses: readonly string[]) {
     this.#context = context;
     this.#joinAddresses = joinAddresses;
-    this.#loop = new Recurring({
+    this.#loop = new RecurringTask({
       clock: context.platform.clock,
       run: () => this.#dialPeers(),
-      pauseMs: () => untilAligned(context.platform.clock.now(), PEER_DIAL_INTERVAL_MS),
-      failed: (error) => context.logger.warn("Failed to contact the other servers", { error: messageOf(error) }),
+      pauseMs: () => msUntilNextPeriod(context.platform.clock.now(), PEER_DIAL_INTERVAL_MS),
+      failed: (error) => context.logger.warn("Failed to contact the other servers", { error: getErrorMessage(error) }),
     });
     this.#loop.next(0);
   }
@@ -34,7 +34,7 @@ export class PeerDialer implements Disposable {
     const { rpc, raft, logger } = this.#context;
     for (const server of raft.status().configuration.servers) if (!rpc.connectedTo(server.id)) rpc.contact(server.id, server.address);
     for (const address of this.#joinAddresses) {
-      if (address !== rpc.address) inBackground(rpc.greet(address), (error) => logger.debug("Failed to reach server", { address, error: messageOf(error) }));
+      if (address !== rpc.address) runInBackground(rpc.greet(address), (error) => logger.debug("Failed to reach server", { address, error: getErrorMessage(error) }));
     }
   }
 }

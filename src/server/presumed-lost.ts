@@ -1,9 +1,9 @@
 import type { Clock } from "../lib/platform/index.ts";
-import { perObject } from "../lib/util/per-object.ts";
+import { memoizeByObject } from "../lib/util/memoize.ts";
 import type { Member, MemberSource } from "./interfaces.ts";
 import { PRESUMED_LOST_ACCUSERS, PRESUMED_LOST_MS, SUSPICION_POLL_MS } from "./limits.ts";
 
-const asFailed = perObject((member: Member): Member => ({ ...member, status: "failed" }));
+const asFailed = memoizeByObject((member: Member): Member => ({ ...member, status: "failed" }));
 
 /**
  * Treats long-suspected members as failed before gossip declares them dead. Gossip is conservative,

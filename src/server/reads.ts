@@ -5,7 +5,7 @@ import { KvorumError } from "../lib/util/errors.ts";
 import { Later } from "../lib/util/later.ts";
 import { STABLE_SHAPE } from "../lib/util/stable-shape.ts";
 import { FilterCache } from "../model/filter/index.ts";
-import type { Read, ReadMeta, ReadOptions, RequestOf, ResponseOf } from "../model/index.ts";
+import type { ReadResponse, ReadMeta, ReadOptions, MethodRequest, MethodResponse } from "../model/index.ts";
 import type { Access } from "./access/access.ts";
 import type { Requester } from "./access/gate.ts";
 import type { BlockingQueries, WaitBasis } from "./blocking.ts";
@@ -42,7 +42,7 @@ export class ReadRouter {
   readonly #deps: ReadRouterOptions;
   readonly #filters = new FilterCache();
   readonly #shared: SharedReads;
-  #lastResponse: Read<unknown> | undefined;
+  #lastResponse: ReadResponse<unknown> | undefined;
 
   constructor(options: ReadRouterOptions) {
     this.#deps = options;
@@ -53,10 +53,10 @@ export class ReadRouter {
    * Handles a read. `forwarded` means that another server sent it here as to the leader, so it is
    * not forwarded again.
    */
-  handleRead<M extends ReadMethodName>(method: M, request: RequestOf<M>, onCancel: OnCancel, forwarded: boolean): Promise<ResponseOf<M>> {
+  handleRead<M extends ReadMethodName>(method: M, request: MethodRequest<M>, onCancel: OnCancel, forwarded: boolean): Promise<MethodResponse<M>> {
     this.#deps.meters.query.add(1);
     // The cast is safe because the value comes from this method's own handler.
-    return this.#route(this.#prepareRead(method, request, onCancel, forwarded)) as Promise<ResponseOf<M>>;
+    return this.#route(this.#prepareRead(method, request, onCancel, forwarded)) as Promise<MethodResponse<M>>;
   }
 
   /**
@@ -64,7 +64,7 @@ export class ReadRouter {
    * Returns the response, a pending response for a blocking query, or `undefined` if the fast path
    * does not apply.
    */
-  tryFastRead<M extends ReadMethodName>(method: M, request: RequestOf<M>, onCancel: OnCancel): ResponseOf<M> | Later<ResponseOf<M>> | undefined {
+  tryFastRead<M extends ReadMethodName>(method: M, request: MethodRequest<M>, onCancel: OnCancel): MethodResponse<M> | Later<MethodResponse<M>> | undefined {
     const call = this.#prepareRead(method, request, onCancel, false);
     const { consistency, minIndex } = call.options;
     if (consistency === "consistent" || (consistency === "stale" ? !this.#freshEnough(call.options) : !this.#holdsLease())) return undefined;
@@ -73,7 +73,7 @@ export class ReadRouter {
     const toResponse = consistency === "stale" ? this.#toStaleResponse : this.#toLeaderResponse;
     const result = blocking.now(minIndex, call.read);
     // The cast is safe for the same reason as in `handleRead`.
-    return (result === undefined ? this.#waitLocally(call, toResponse) : toResponse(result)) as ResponseOf<M> | Later<ResponseOf<M>>;
+    return (result === undefined ? this.#waitLocally(call, toResponse) : toResponse(result)) as MethodResponse<M> | Later<MethodResponse<M>>;
   }
 
   /** Confirms that this server is still the leader. Rejects with `not-leader` or `no-leader`. */
@@ -93,7 +93,7 @@ export class ReadRouter {
     return { lastContactMs: Math.floor(raft.status().lastContactMs ?? Number.MAX_SAFE_INTEGER), knownLeader: leadership.view.leader !== undefined };
   }
 
-  #prepareRead<M extends ReadMethodName>(method: M, request: RequestOf<M>, onCancel: OnCancel, forwarded: boolean): RoutedRead<M> {
+  #prepareRead<M extends ReadMethodName>(method: M, request: MethodRequest<M>, onCancel: OnCancel, forwarded: boolean): RoutedRead<M> {
     const requested: ReadOptions = (request as { readonly options: ReadOptions }).options;
     // Read-only transactions never block.
     const options = method === "Txn.Read" ? { ...requested, minIndex: 0 } : requested;
@@ -108,7 +108,7 @@ export class ReadRouter {
    */
   #withAclAndSelection<M extends ReadMethodName>(
     method: M,
-    request: RequestOf<M>,
+    request: MethodRequest<M>,
     options: ReadOptions,
     found: (watch?: WatchSet, requester?: Requester) => Indexed<ValueOf<M>>,
   ): (watch?: WatchSet) => Indexed<ValueOf<M>> {
@@ -116,7 +116,7 @@ export class ReadRouter {
     const select = (read: typeof found): typeof found =>
       supportsSelection(method) ? withSelection(read, () => compileSelection(method, request, this.#filters)) : read;
     if (method !== "Health.Instances") return access.guard(method, request, this.#shared.share({ method, request, options }, select(found)));
-    const { nodeMeta } = request as RequestOf<"Health.Instances">;
+    const { nodeMeta } = request as MethodRequest<"Health.Instances">;
     const all = this.#shared.share({ method, request: { nodeMeta }, options: { ...options, filter: "" } }, found);
     return access.settings.enabled ? select(access.guard(method, request, all)) : this.#shared.share({ method, request, options }, select(all));
   }
@@ -131,7 +131,7 @@ export class ReadRouter {
     return maxStaleMs === undefined || this.contact().lastContactMs <= maxStaleMs;
   }
 
-  async #route<M extends ReadMethodName>(call: RoutedRead<M>): Promise<Read<ValueOf<M>>> {
+  async #route<M extends ReadMethodName>(call: RoutedRead<M>): Promise<ReadResponse<ValueOf<M>>> {
     if (call.options.consistency === "stale" && this.#freshEnough(call.options)) return this.#readStale(call);
     if (call.forwarded) return this.#readAsLeader(call, call.options, call.onCancel);
     const { clock, forwarder, rpc, blocking } = this.#deps;
@@ -150,7 +150,7 @@ export class ReadRouter {
         const options = remainingOptions();
         const request = { ...STABLE_SHAPE, ...call.request, options };
         const waitMs = options.minIndex === 0 ? 0 : options.maxWaitMs;
-        return (await rpc.call(leader, call.method, request as RequestOf<M>, { waitMs, onCancel })) as Read<ValueOf<M>>;
+        return (await rpc.call(leader, call.method, request as MethodRequest<M>, { waitMs, onCancel })) as ReadResponse<ValueOf<M>>;
       },
       reads: true,
       cancel,
@@ -172,7 +172,7 @@ export class ReadRouter {
     };
   }
 
-  async #readAsLeader<M extends ReadMethodName>(call: RoutedRead<M>, options: ReadOptions, onCancel: OnCancel): Promise<Read<ValueOf<M>>> {
+  async #readAsLeader<M extends ReadMethodName>(call: RoutedRead<M>, options: ReadOptions, onCancel: OnCancel): Promise<ReadResponse<ValueOf<M>>> {
     const consistent = options.consistency === "consistent";
     await this.confirmLeadership(consistent);
     let result = this.#deps.blocking.now(options.minIndex, call.read);
@@ -183,7 +183,7 @@ export class ReadRouter {
     return this.#toLeaderResponse(result);
   }
 
-  async #readStale<M extends ReadMethodName>(call: RoutedRead<M>): Promise<Read<ValueOf<M>>> {
+  async #readStale<M extends ReadMethodName>(call: RoutedRead<M>): Promise<ReadResponse<ValueOf<M>>> {
     return this.#toStaleResponse(
       this.#deps.blocking.now(call.options.minIndex, call.read) ?? (await this.#wait(call, call.options, call.onCancel, getWaitBasis(call.options)).promise()),
     );
@@ -193,16 +193,16 @@ export class ReadRouter {
    * Builds a leader's response. Consecutive identical responses share one object, so that it is
    * serialized once for all waiters on a change.
    */
-  readonly #toLeaderResponse = <T>(result: Indexed<T>): Read<T> => {
+  readonly #toLeaderResponse = <T>(result: Indexed<T>): ReadResponse<T> => {
     const index = getReportedIndex(result);
     const last = this.#lastResponse;
-    if (last !== undefined && last.value === result.value && last.meta.index === index) return last as Read<T>;
+    if (last !== undefined && last.value === result.value && last.meta.index === index) return last as ReadResponse<T>;
     const read = { value: result.value, meta: { index, ...LEADER_CONTACT } };
     this.#lastResponse = read;
     return read;
   };
 
-  readonly #toStaleResponse = <T>(result: Indexed<T>): Read<T> => {
+  readonly #toStaleResponse = <T>(result: Indexed<T>): ReadResponse<T> => {
     const { lastContactMs, knownLeader } = this.contact();
     const shownMs = lastContactMs === Number.MAX_SAFE_INTEGER ? 0 : lastContactMs;
     return { value: result.value, meta: { index: getReportedIndex(result), lastContactMs: shownMs, knownLeader } };
@@ -212,11 +212,11 @@ export class ReadRouter {
    * Blocks locally. If this server can no longer serve the read, routes it normally with the
    * remaining wait time.
    */
-  #waitLocally<M extends ReadMethodName>(call: RoutedRead<M>, toResponse: (result: Indexed<ValueOf<M>>) => Read<ValueOf<M>>): Later<Read<ValueOf<M>>> {
+  #waitLocally<M extends ReadMethodName>(call: RoutedRead<M>, toResponse: (result: Indexed<ValueOf<M>>) => ReadResponse<ValueOf<M>>): Later<ReadResponse<ValueOf<M>>> {
     const { clock } = this.#deps;
     const stale = call.options.consistency === "stale";
     const startedAt = clock.now();
-    const later = new Later<Read<ValueOf<M>>>();
+    const later = new Later<ReadResponse<ValueOf<M>>>();
     const reroute = (): void => {
       this.#route({ ...STABLE_SHAPE, ...call, options: this.#withRemainingWait(call.options, clock.now() - startedAt) }).then(
         (read) => later.settle(read),
@@ -271,7 +271,7 @@ function withSelection<T>(read: (watch?: WatchSet) => Indexed<T>, compile: () =>
 
 interface RoutedRead<M extends ReadMethodName> {
   readonly method: M;
-  readonly request: RequestOf<M>;
+  readonly request: MethodRequest<M>;
   readonly options: ReadOptions;
   readonly read: (watch?: WatchSet) => Indexed<ValueOf<M>>;
   readonly onCancel: OnCancel;

@@ -1,7 +1,7 @@
 import { KvorumError } from "../lib/util/errors.ts";
 import type { Later } from "../lib/util/later.ts";
 import { Scope } from "../lib/util/scope.ts";
-import { type Backend, METHODS, type MethodName, type RequestOf, type ResponseOf, type Streams } from "../model/index.ts";
+import { type Backend, METHODS, type MethodName, type MethodRequest, type MethodResponse, type Streams } from "../model/index.ts";
 import { Access } from "./access/access.ts";
 import { NO_ACCESS_CONTROL } from "./access/tokens.ts";
 import { NO_AUTH_METHODS } from "./auth-method-service.ts";
@@ -195,22 +195,22 @@ class Dispatcher {
     };
   }
 
-  async #call<M extends MethodName>(method: M, request: RequestOf<M>, onCancel: OnCancel, forwarded: boolean): Promise<ResponseOf<M>> {
+  async #call<M extends MethodName>(method: M, request: MethodRequest<M>, onCancel: OnCancel, forwarded: boolean): Promise<MethodResponse<M>> {
     const remote = this.#getRemoteBackend(getRequestDatacenter(request));
     if (remote !== undefined) return remote.call(method, request, onCancel);
     // The casts are safe because each handler returns its method's response type. TypeScript cannot
     // narrow the generic method.
-    if (isRead(method)) return this.#reads.handleRead(method, request as RequestOf<typeof method>, onCancel, forwarded) as Promise<ResponseOf<M>>;
-    if (method === "Query.Execute") return this.#executions.execute(request as RequestOf<"Query.Execute">, onCancel) as Promise<ResponseOf<M>>;
-    if (isLocalMethod(method)) return (await this.#callLocal(method, request as RequestOf<typeof method>)) as ResponseOf<M>;
-    return this.#callLeader(method as LeaderMethodName, request as RequestOf<LeaderMethodName>, onCancel, forwarded) as Promise<ResponseOf<M>>;
+    if (isRead(method)) return this.#reads.handleRead(method, request as MethodRequest<typeof method>, onCancel, forwarded) as Promise<MethodResponse<M>>;
+    if (method === "Query.Execute") return this.#executions.execute(request as MethodRequest<"Query.Execute">, onCancel) as Promise<MethodResponse<M>>;
+    if (isLocalMethod(method)) return (await this.#callLocal(method, request as MethodRequest<typeof method>)) as MethodResponse<M>;
+    return this.#callLeader(method as LeaderMethodName, request as MethodRequest<LeaderMethodName>, onCancel, forwarded) as Promise<MethodResponse<M>>;
   }
 
   /** Tries to serve a read without a promise. Returns `undefined` if it must go through `#call`. */
-  #tryFastRead<M extends MethodName>(method: M, request: RequestOf<M>, onCancel: OnCancel): ResponseOf<M> | Later<ResponseOf<M>> | undefined {
+  #tryFastRead<M extends MethodName>(method: M, request: MethodRequest<M>, onCancel: OnCancel): MethodResponse<M> | Later<MethodResponse<M>> | undefined {
     if (!isRead(method) || this.#getRemoteBackend(getRequestDatacenter(request)) !== undefined) return undefined;
     // The cast is safe for the same reason as in `#call`.
-    return this.#reads.tryFastRead(method, request as RequestOf<typeof method>, onCancel) as ResponseOf<M> | Later<ResponseOf<M>> | undefined;
+    return this.#reads.tryFastRead(method, request as MethodRequest<typeof method>, onCancel) as MethodResponse<M> | Later<MethodResponse<M>> | undefined;
   }
 
   /**
@@ -223,12 +223,12 @@ class Dispatcher {
     return this.#datacenters.of(datacenter);
   }
 
-  async #callLocal<M extends LocalMethodName>(method: M, request: RequestOf<M>): Promise<ResponseOf<M>> {
+  async #callLocal<M extends LocalMethodName>(method: M, request: MethodRequest<M>): Promise<MethodResponse<M>> {
     const { context } = this.#leaderDeps;
     return context.access.call(method, request, () => LOCAL_HANDLERS[method](context, request));
   }
 
-  async #callLeader<M extends LeaderMethodName>(method: M, request: RequestOf<M>, onCancel: OnCancel, forwarded: boolean): Promise<ResponseOf<M>> {
+  async #callLeader<M extends LeaderMethodName>(method: M, request: MethodRequest<M>, onCancel: OnCancel, forwarded: boolean): Promise<MethodResponse<M>> {
     const { context } = this.#leaderDeps;
     const { looks } = METHODS[method];
     if (forwarded) return this.#runAsLeader(method, request);
@@ -253,7 +253,7 @@ class Dispatcher {
     });
   }
 
-  async #runAsLeader<M extends LeaderMethodName>(method: M, request: RequestOf<M>): Promise<ResponseOf<M>> {
+  async #runAsLeader<M extends LeaderMethodName>(method: M, request: MethodRequest<M>): Promise<MethodResponse<M>> {
     if (!this.#leaderDeps.context.leadership.isLeader) throw new KvorumError("not-leader", "Not the leader");
     const endpoint: LeaderEndpoint<M> = LEADER_HANDLERS[method];
     return this.#leaderDeps.context.access.call(method, request, () => endpoint(this.#leaderDeps, request));

@@ -1,28 +1,31 @@
 import { useState } from "preact/hooks";
-import { endpointOf } from "./place.ts";
+import { buildApiUrl } from "./router.ts";
 import { t } from "./text.ts";
 
 const TOKEN = "token";
 
-/** The token of this tab. It goes as a header, never in an address. */
-export const tokenNow = (): string => sessionStorage.getItem(TOKEN) ?? "";
+/** Returns this tab's ACL token. It is always sent in a header, never in a URL. */
+export const getToken = (): string => sessionStorage.getItem(TOKEN) ?? "";
 export function setToken(token: string): void {
   if (token === "") sessionStorage.removeItem(TOKEN);
   else sessionStorage.setItem(TOKEN, token);
 }
 
-/** The agent answered, but not with what was asked for. */
-export class AnswerError extends Error {
+/** An error response from the agent. */
+export class ResponseError extends Error {
   override readonly name = "AnswerError";
   readonly status: number;
   constructor(status: number, text: string) {
-    super(messageOf(text) || t("answeredWith", { status: String(status) }));
+    super(parseErrorMessage(text) || t("answeredWith", { status: String(status) }));
     this.status = status;
   }
 }
 
-/** Docker's endpoints give an object with a message, all others a line of text. */
-function messageOf(text: string): string {
+/**
+ * Extracts the error message from a response body. Docker endpoints return a JSON object and all
+ * others return plain text.
+ */
+function parseErrorMessage(text: string): string {
   try {
     const { message } = JSON.parse(text) as { readonly message?: unknown };
     return typeof message === "string" ? message : text.trim();
@@ -31,46 +34,52 @@ function messageOf(text: string): string {
   }
 }
 
-export interface Answer<T> {
+export interface JsonResponse<T> {
   readonly value: T;
   readonly index: string;
 }
-interface AskOptions {
+interface RequestOptions {
   readonly method?: string;
   readonly body?: string | Uint8Array<ArrayBuffer>;
   readonly signal?: AbortSignal;
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-/** Sends a request with this tab's token. Rejects with `AnswerError`, or with the browser's own error when the agent cannot be reached. */
-export async function send(path: string, { method = "GET", headers, ...options }: AskOptions = {}): Promise<Response> {
-  const token = tokenNow();
-  const answer = await fetch(endpointOf(path), { method, headers: { ...headers, ...(token === "" ? {} : { "X-Consul-Token": token }) }, ...options });
-  // Autopilot's health is 429 when a server is not well, and tells why.
-  if (!answer.ok && answer.status !== 429) throw new AnswerError(answer.status, await answer.text());
-  return answer;
+/**
+ * Sends a request with this tab's token. Rejects with `ResponseError`, or with the browser's own
+ * error if the agent is unreachable.
+ */
+export async function send(path: string, { method = "GET", headers, ...options }: RequestOptions = {}): Promise<Response> {
+  const token = getToken();
+  const response = await fetch(buildApiUrl(path), { method, headers: { ...headers, ...(token === "" ? {} : { "X-Consul-Token": token }) }, ...options });
+  // The autopilot health endpoint returns 429 with a valid body when a server is unhealthy.
+  if (!response.ok && response.status !== 429) throw new ResponseError(response.status, await response.text());
+  return response;
 }
 
-/** Asks an endpoint for JSON. */
-export async function ask<T>(path: string, options: AskOptions = {}): Promise<Answer<T>> {
-  const answer = await send(path, options);
-  const text = await answer.text();
-  return { value: (text === "" ? undefined : JSON.parse(text)) as T, index: answer.headers.get("X-Consul-Index") ?? "" };
+/** Fetches JSON from an endpoint. */
+export async function fetchJson<T>(path: string, options: RequestOptions = {}): Promise<JsonResponse<T>> {
+  const response = await send(path, options);
+  const text = await response.text();
+  return { value: (text === "" ? undefined : JSON.parse(text)) as T, index: response.headers.get("X-Consul-Index") ?? "" };
 }
 
-/** Sends JSON. */
-export async function change<T>(method: "PUT" | "POST" | "DELETE", path: string, body?: unknown): Promise<T> {
-  return (await ask<T>(path, { method, ...(body === undefined ? {} : { body: JSON.stringify(body) }) })).value;
+/** Sends a write request with a JSON body and returns the decoded response. */
+export async function sendJson<T>(method: "PUT" | "POST" | "DELETE", path: string, body?: unknown): Promise<T> {
+  return (await fetchJson<T>(path, { method, ...(body === undefined ? {} : { body: JSON.stringify(body) }) })).value;
 }
 
-/** For buttons: runs a change, and gives what went wrong with it in words. A text that `task` gives is such words too. */
-export function useChange(): readonly [run: (task: () => Promise<string | undefined>) => void, fault: string] {
-  const [fault, setFault] = useState("");
+/**
+ * Hook for running a write from a button. Returns the runner and the latest error message. A string
+ * returned by `task` is treated as an error message.
+ */
+export function useMutation(): readonly [run: (task: () => Promise<string | undefined>) => void, fault: string] {
+  const [errorMessage, setErrorMessage] = useState("");
   const run = (task: () => Promise<string | undefined>): void => {
     task().then(
-      (words) => setFault(words ?? ""),
-      (error: unknown) => setFault(error instanceof AnswerError ? error.message : t("notReachedNothingDone")),
+      (message) => setErrorMessage(message ?? ""),
+      (error: unknown) => setErrorMessage(error instanceof ResponseError ? error.message : t("notReachedNothingDone")),
     );
   };
-  return [run, fault];
+  return [run, errorMessage];
 }

@@ -3,10 +3,12 @@ export interface DiffLine {
   readonly text: string;
 }
 
-/** Above this the sums of two long texts would take too long: then the changed middle is shown as a whole. */
-const MOST_CELLS = 1_000_000;
+/**
+ * Maximum size of the LCS table. Above it, the whole changed region is shown as removed and added.
+ */
+const MAX_TABLE_CELLS = 1_000_000;
 
-/** What became of a text, line by line, by its longest common subsequence. */
+/** Computes a line diff using the longest common subsequence. */
 export function diffLines(before: string, after: string): readonly DiffLine[] {
   const [a, b] = [before.split("\n"), after.split("\n")];
   let start = 0;
@@ -14,11 +16,11 @@ export function diffLines(before: string, after: string): readonly DiffLine[] {
   let end = 0;
   while (end < a.length - start && end < b.length - start && a[a.length - 1 - end] === b[b.length - 1 - end]) end += 1;
   const same = (lines: readonly string[]): DiffLine[] => lines.map((text) => ({ kind: "same", text }));
-  return [...same(a.slice(0, start)), ...middle(a.slice(start, a.length - end), b.slice(start, b.length - end)), ...same(a.slice(a.length - end))];
+  return [...same(a.slice(0, start)), ...diffChangedRegion(a.slice(start, a.length - end), b.slice(start, b.length - end)), ...same(a.slice(a.length - end))];
 }
 
-function middle(a: readonly string[], b: readonly string[]): DiffLine[] {
-  if (a.length * b.length > MOST_CELLS) return [...lines("removed", a), ...lines("added", b)];
+function diffChangedRegion(a: readonly string[], b: readonly string[]): DiffLine[] {
+  if (a.length * b.length > MAX_TABLE_CELLS) return [...lines("removed", a), ...lines("added", b)];
   const width = b.length + 1;
   const common = new Uint32Array((a.length + 1) * width);
   const at = (i: number, j: number): number => common[i * width + j] ?? 0;

@@ -1,8 +1,8 @@
 import { useEffect, useState } from "preact/hooks";
-import { AnswerError, ask, send } from "./api.ts";
-import { heard, lost, pause, visible } from "./live.ts";
+import { ResponseError, fetchJson, send } from "./api.ts";
+import { markConnected, markDisconnected, pause, waitUntilVisible } from "./live.ts";
 
-/** An event of the agent's journal; which facts it has depends on its kind. */
+/** An event in the agent's journal. The fields present depend on its kind. */
 export interface JournalEvent {
   readonly ID: string;
   readonly Time: string;
@@ -26,38 +26,41 @@ export interface JournalEvent {
 }
 
 export interface Journal {
-  /** The newest first. */
+  /** Ordered from newest to oldest. */
   readonly events: readonly JournalEvent[];
   readonly state: "loading" | "live" | "lost" | "refused";
 }
 
-const KEPT = 500;
+const MAX_EVENTS = 500;
 const RETRY_MS = 2_000;
-/** The agent sends something at least every five seconds. */
-const SILENCE_MS = 12_000;
+/** Idle timeout of the stream. The agent sends data at least every five seconds. */
+const IDLE_TIMEOUT_MS = 12_000;
 
-/** Follows the journal while the tab can be seen, and goes on after the last event that it has. */
+/** Streams the journal while the tab is visible, resuming after the last event received. */
 export function useJournal(query: string): Journal {
   const [journal, setJournal] = useState<Journal>({ events: [], state: "loading" });
   useEffect(() => {
     const stop = new AbortController();
     setJournal({ events: [], state: "loading" });
-    const take = (events: readonly JournalEvent[]): void =>
-      setJournal((now) => ({ state: "live", events: events.length === 0 ? now.events : [...events.toReversed(), ...now.events].slice(0, KEPT) }));
-    void follow(query, stop.signal, take, (state) => setJournal((now) => ({ ...now, state })));
+    const onEvents = (events: readonly JournalEvent[]): void =>
+      setJournal((now) => ({ state: "live", events: events.length === 0 ? now.events : [...events.toReversed(), ...now.events].slice(0, MAX_EVENTS) }));
+    void follow(query, stop.signal, onEvents, (state) => setJournal((now) => ({ ...now, state })));
     return () => stop.abort();
   }, [query]);
   return journal;
 }
 
-/** What the journal holds of something, the newest first; read anew when `version` changes, so that the page needs no second connection. */
-export function usePast(query: string, version: string): readonly JournalEvent[] {
+/**
+ * Fetches past journal events, newest first. It refetches when `version` changes, so the page needs
+ * no second long-lived connection.
+ */
+export function useJournalHistory(query: string, version: string): readonly JournalEvent[] {
   const [events, setEvents] = useState<readonly JournalEvent[]>([]);
   useEffect(() => {
     const stop = new AbortController();
-    ask<readonly JournalEvent[]>(`v1/agent/journal?${query}`, { signal: stop.signal }).then(
+    fetchJson<readonly JournalEvent[]>(`v1/agent/journal?${query}`, { signal: stop.signal }).then(
       ({ value }) => setEvents(value.toReversed()),
-      () => undefined, // what stands above it says what is wrong
+      () => undefined, // the page's main query reports the error
     );
     return () => stop.abort();
   }, [query, version]);
@@ -67,12 +70,12 @@ export function usePast(query: string, version: string): readonly JournalEvent[]
 async function follow(
   query: string,
   signal: AbortSignal,
-  take: (events: readonly JournalEvent[]) => void,
-  told: (state: Journal["state"]) => void,
+  onEvents: (events: readonly JournalEvent[]) => void,
+  onState: (state: Journal["state"]) => void,
 ): Promise<void> {
   let last = "";
   while (!signal.aborted) {
-    await visible(signal);
+    await waitUntilVisible(signal);
     const hidden = new AbortController();
     const onHidden = (): void => {
       if (document.hidden) hidden.abort();
@@ -80,15 +83,15 @@ async function follow(
     document.addEventListener("visibilitychange", onHidden, { signal });
     try {
       for await (const events of read(query, last, AbortSignal.any([signal, hidden.signal]))) {
-        heard();
+        markConnected();
         last = events.at(-1)?.ID ?? last;
-        take(events);
+        onEvents(events);
       }
     } catch (error) {
       if (signal.aborted) return;
       if (!hidden.signal.aborted) {
-        if (!(error instanceof AnswerError)) lost();
-        told(error instanceof AnswerError ? "refused" : "lost");
+        if (!(error instanceof ResponseError)) markDisconnected();
+        onState(error instanceof ResponseError ? "refused" : "lost");
       }
     } finally {
       document.removeEventListener("visibilitychange", onHidden);
@@ -97,29 +100,32 @@ async function follow(
   }
 }
 
-/** Server-sent events by `fetch`: the browser's own `EventSource` cannot send a token but in the address. */
+/**
+ * Reads server-sent events with `fetch`, because `EventSource` could send the token only in the
+ * URL.
+ */
 async function* read(query: string, last: string, signal: AbortSignal): AsyncGenerator<readonly JournalEvent[]> {
   const silence = new AbortController();
-  let timer = setTimeout(() => silence.abort(), SILENCE_MS);
+  let timer = setTimeout(() => silence.abort(), IDLE_TIMEOUT_MS);
   const headers = last === "" ? {} : { "Last-Event-ID": last };
-  const answer = await send(`v1/agent/journal?follow&${query}`, { headers, signal: AbortSignal.any([signal, silence.signal]) });
-  const reader = answer.body?.pipeThrough(new TextDecoderStream()).getReader();
+  const response = await send(`v1/agent/journal?follow&${query}`, { headers, signal: AbortSignal.any([signal, silence.signal]) });
+  const reader = response.body?.pipeThrough(new TextDecoderStream()).getReader();
   let rest = "";
   try {
-    for (let piece = await reader?.read(); piece !== undefined && !piece.done; piece = await reader?.read()) {
+    for (let chunk = await reader?.read(); chunk !== undefined && !chunk.done; chunk = await reader?.read()) {
       clearTimeout(timer);
-      timer = setTimeout(() => silence.abort(), SILENCE_MS);
-      const blocks = `${rest}${piece.value}`.split("\n\n");
+      timer = setTimeout(() => silence.abort(), IDLE_TIMEOUT_MS);
+      const blocks = `${rest}${chunk.value}`.split("\n\n");
       rest = blocks.pop() ?? "";
-      yield blocks.flatMap(eventOf);
+      yield blocks.flatMap(parseEventBlock);
     }
   } finally {
     clearTimeout(timer);
   }
 }
 
-/** Blocks without an id tell of the stream itself. */
-function eventOf(block: string): readonly JournalEvent[] {
+/** Parses an SSE block. Blocks without an ID are stream control messages and are skipped. */
+function parseEventBlock(block: string): readonly JournalEvent[] {
   const data = block.split("\n").find((line) => line.startsWith("data: "));
   return data === undefined || !block.startsWith("id: ") ? [] : [JSON.parse(data.slice("data: ".length)) as JournalEvent];
 }

@@ -1,60 +1,67 @@
 import { useEffect, useState } from "preact/hooks";
-import { AnswerError, ask } from "./api.ts";
+import { ResponseError, fetchJson } from "./api.ts";
 
-/** What a page shows, and what became of the last try to bring it up to date. */
+/** A page's data and the outcome of the last attempt to refresh it. */
 export interface Live<T> {
   readonly value: T | undefined;
-  /** Empty: all is well. */
+  /** Error message of the last attempt, or empty if it succeeded. */
   readonly fault: string;
-  /** Status of the agent's refusal; 0: it did not refuse. */
+  /** HTTP status of the error response, or 0 if there was none. */
   readonly status: number;
 }
 
-/** How long one query may wait for a change. What is read beside it may be as old as that. */
+/**
+ * Wait times of the blocking query, without and with secondary endpoints. Secondary data can be
+ * stale for up to the wait time.
+ */
 const WAIT_ALONE_MS = 8_000;
 const WAIT_MS = 1_200;
-/** Between two answers, so that a busy cluster does not keep the page busy. */
+/** Delay between queries, which limits the refresh rate on a busy cluster. */
 const PAUSE_MS = 600;
 const RETRY_MS = 1_500;
-/** An agent that has not answered so long after the wait is over is taken for lost. */
-const LATE_MS = 5_000;
-const NOTHING: Live<never> = { value: undefined, fault: "", status: 0 };
+/** The agent is considered unreachable if it has not responded this long after the wait time. */
+const RESPONSE_GRACE_MS = 5_000;
+const INITIAL_STATE: Live<never> = { value: undefined, fault: "", status: 0 };
 
-let heardAt = 0;
+let lastResponseAt = 0;
 let isLost = false;
-/** When the agent was last heard, and whether the last try failed, for the line that says how old the page is. */
-export const contact = (): { readonly at: number; readonly isLost: boolean } => ({ at: heardAt, isLost });
-export function heard(): void {
-  heardAt = Date.now();
+/**
+ * Returns the time of the agent's last response and whether the last request failed. Used by the
+ * connection indicator.
+ */
+export const getConnectionStatus = (): { readonly at: number; readonly isLost: boolean } => ({ at: lastResponseAt, isLost });
+export function markConnected(): void {
+  lastResponseAt = Date.now();
   isLost = false;
 }
-export function lost(): void {
+export function markDisconnected(): void {
   isLost = true;
 }
 
 /**
- * Follows endpoints while the tab can be seen: the first is waited on until it changes, the others are read with it. One connection at a time.
- * `load` makes of the answers what the page shows. What was there stays until the next answer, also when the paths change.
+ * Watches endpoints while the tab is visible, using one connection at a time. The first path is a
+ * blocking query, and the others are refetched after it returns. `load` converts the responses to
+ * the page's data. The previous data stays until the next response, even if the paths change.
  */
-export function useLive<T>(paths: readonly string[], load: (answers: readonly unknown[]) => T): Live<T> {
-  const [live, setLive] = useState<Live<T>>(NOTHING);
+export function useLive<T>(paths: readonly string[], load: (responses: readonly unknown[]) => T): Live<T> {
+  const [live, setLive] = useState<Live<T>>(INITIAL_STATE);
   const key = paths.join("\n");
   useEffect(() => {
     const stop = new AbortController();
     void follow(
       paths,
       stop.signal,
-      (answers) => {
-        heard();
-        setLive({ value: load(answers), fault: "", status: 0 });
+      (responses) => {
+        markConnected();
+        setLive({ value: load(responses), fault: "", status: 0 });
       },
       (error) => {
-        if (error instanceof AnswerError) heard();
-        else lost();
+        if (error instanceof ResponseError) markConnected();
+        else markDisconnected();
         setLive((now) => ({
-          value: error instanceof AnswerError ? undefined : now.value,
+          value: error instanceof ResponseError ? undefined : now.value,
           fault: String(error instanceof Error ? error.message : error),
-          status: error instanceof AnswerError ? error.status : 0,
+          status: error instanceof ResponseError ? error.status : 0,
         }));
       },
     );
@@ -66,44 +73,48 @@ export function useLive<T>(paths: readonly string[], load: (answers: readonly un
 async function follow(
   paths: readonly string[],
   signal: AbortSignal,
-  told: (answers: readonly unknown[]) => void,
-  failed: (error: unknown) => void,
+  onData: (responses: readonly unknown[]) => void,
+  onError: (error: unknown) => void,
 ): Promise<void> {
   let index = "";
   const waitMs = paths.length === 1 ? WAIT_ALONE_MS : WAIT_MS;
   while (!signal.aborted) {
-    await visible(signal);
+    await waitUntilVisible(signal);
     try {
       const [first = "", ...others] = paths;
       const path = index === "" ? first : `${first}${first.includes("?") ? "&" : "?"}index=${index}&wait=${waitMs}ms`;
-      const waited = await ask(path, { signal: AbortSignal.any([signal, AbortSignal.timeout(waitMs + LATE_MS)]) });
-      const answers: unknown[] = [waited.value];
-      for (const other of others) answers.push(await readOr(other, signal));
-      // An agent that began anew counts from the start again: then nothing is waited for.
+      const waited = await fetchJson(path, { signal: AbortSignal.any([signal, AbortSignal.timeout(waitMs + RESPONSE_GRACE_MS)]) });
+      const responses: unknown[] = [waited.value];
+      for (const other of others) responses.push(await fetchOptional(other, signal));
+      // The index goes backwards when the agent restarts. Reset it so that the next query does not
+      // block.
       index = Number(waited.index) < Number(index) ? "" : waited.index;
-      if (!signal.aborted) told(answers);
+      if (!signal.aborted) onData(responses);
       await pause(index === "" && paths.length === 1 ? RETRY_MS : PAUSE_MS, signal);
     } catch (error) {
       if (signal.aborted) return;
       index = "";
-      failed(error);
+      onError(error);
       await pause(RETRY_MS, signal);
     }
   }
 }
 
-/** What stands beside the main answer may be missing: another page needs other rights. */
-async function readOr(path: string, signal: AbortSignal): Promise<unknown> {
+/**
+ * Fetches a secondary endpoint. Returns `undefined` on an error response, since it may require
+ * other permissions.
+ */
+async function fetchOptional(path: string, signal: AbortSignal): Promise<unknown> {
   try {
-    return (await ask(path, { signal })).value;
+    return (await fetchJson(path, { signal })).value;
   } catch (error) {
-    if (error instanceof AnswerError) return undefined;
+    if (error instanceof ResponseError) return undefined;
     throw error;
   }
 }
 
-/** Resolves at once, or when the tab can be seen again. */
-export function visible(signal: AbortSignal): Promise<void> {
+/** Resolves once the tab is visible or the signal aborts. */
+export function waitUntilVisible(signal: AbortSignal): Promise<void> {
   if (!document.hidden) return Promise.resolve();
   return new Promise((resolve) => {
     document.addEventListener("visibilitychange", () => resolve(), { once: true, signal });

@@ -1,7 +1,7 @@
 import { render } from "preact";
 import { useEffect, useState } from "preact/hooks";
-import { tokenNow } from "./api.ts";
-import { contact } from "./live.ts";
+import { getToken } from "./api.ts";
+import { getConnectionStatus } from "./live.ts";
 import { AccessList, AREAS } from "./pages/access.tsx";
 import { AccessItemPage } from "./pages/access-item.tsx";
 import { Cluster } from "./pages/cluster.tsx";
@@ -15,10 +15,10 @@ import { InstancePage, ServicePage } from "./pages/service.tsx";
 import { Services } from "./pages/services.tsx";
 import { applyTheme, Settings } from "./pages/settings.tsx";
 import { AllTasks, Deployments } from "./pages/tasks.tsx";
-import { followLinks, go, HAS_ACCESS_CONTROL, hrefOf, usePlace } from "./place.ts";
-import { ago, languageNow, type TextName, t } from "./text.ts";
+import { followLinks, navigate, HAS_ACCESS_CONTROL, buildHref, useRoute } from "./router.ts";
+import { formatElapsed, getLanguage, type TextName, t } from "./text.ts";
 
-/** Path, name, the letter that leads there after `g`, and what else belongs there. */
+/** Menu entries: path, label, shortcut key after `g`, and other paths that highlight the entry. */
 const MENU: readonly (readonly [path: string, name: TextName, letter: string, others?: readonly string[]])[] = [
   ["services", "services", "s", [""]],
   ["nodes", "nodes", "n"],
@@ -31,7 +31,7 @@ const MENU: readonly (readonly [path: string, name: TextName, letter: string, ot
 ];
 
 function App() {
-  const { parts, datacenter } = usePlace();
+  const { parts, datacenter } = useRoute();
   const [area = ""] = parts;
   const path = parts.join("/");
   useEffect(() => {
@@ -44,22 +44,22 @@ function App() {
         {t("toContent")}
       </a>
       <header>
-        <a class="brand" href={hrefOf("services")}>
+        <a class="brand" href={buildHref("services")}>
           Kvorum <small>{datacenter}</small>
         </a>
-        <Age />
+        <ConnectionIndicator />
         <nav class="menu" aria-label={t("pages")}>
           {MENU.map(([to, name, , others = []]) => (
-            <a key={to} href={hrefOf(...(to === "acls" ? ["acls", "tokens"] : [to]))} aria-current={area === to || others.includes(area) ? "page" : undefined}>
+            <a key={to} href={buildHref(...(to === "acls" ? ["acls", "tokens"] : [to]))} aria-current={area === to || others.includes(area) ? "page" : undefined}>
               {t(name)}
             </a>
           ))}
         </nav>
       </header>
-      <main key={`${path} ${languageNow()}`} id="content" tabIndex={-1}>
-        {HAS_ACCESS_CONTROL && tokenNow() === "" && area !== "setting" ? (
+      <main key={`${path} ${getLanguage()}`} id="content" tabIndex={-1}>
+        {HAS_ACCESS_CONTROL && getToken() === "" && area !== "setting" ? (
           <p class="notice">
-            {t("notLoggedIn")} <a href={hrefOf("setting")}>{t("logIn")}</a>
+            {t("notLoggedIn")} <a href={buildHref("setting")}>{t("logIn")}</a>
           </p>
         ) : null}
         <Page parts={parts} />
@@ -105,38 +105,38 @@ function Page({ parts }: { readonly parts: readonly string[] }) {
   }
 }
 
-/** No answer for so long: what is shown is old, and the page says so. */
-const OLD_MS = 16_000;
+/** The data is marked as stale after this long without a response. */
+const STALE_AFTER_MS = 16_000;
 
-/** How old what is shown may be. It says so by itself when the agent is gone. */
-function Age() {
+/** Shows whether the data is live, or how long the agent has been unreachable. */
+function ConnectionIndicator() {
   const [now, setNow] = useState(Date.now());
   useEffect(() => {
     const timer = setInterval(() => setNow(Date.now()), 1_000);
     return () => clearInterval(timer);
   }, []);
-  const { at, isLost } = contact();
-  const isOld = at > 0 && (isLost || now - at > OLD_MS);
+  const { at, isLost } = getConnectionStatus();
+  const isStale = at > 0 && (isLost || now - at > STALE_AFTER_MS);
   return (
-    <span class={`age ${isOld ? "old" : ""}`} role="status">
-      {at === 0 ? "" : isOld ? t("notReachedFor", { time: ago(now - at) }) : t("live")}
+    <span class={`age ${isStale ? "old" : ""}`} role="status">
+      {at === 0 ? "" : isStale ? t("notReachedFor", { time: formatElapsed(now - at) }) : t("live")}
     </span>
   );
 }
 
 let afterG = false;
-/** `g` and a letter lead to a page, as in other programs of this kind. */
+/** Handles the navigation shortcuts: `g` followed by a letter. */
 function onKey(event: KeyboardEvent): void {
   const isTyping = event.target instanceof HTMLInputElement || event.target instanceof HTMLTextAreaElement || event.target instanceof HTMLSelectElement;
   if (isTyping || event.ctrlKey || event.metaKey || event.altKey) return;
   const to = afterG ? MENU.find(([, , letter]) => letter === event.key)?.[0] : undefined;
   afterG = event.key === "g";
-  if (to !== undefined) go(hrefOf(...(to === "acls" ? ["acls", "tokens"] : [to])));
+  if (to !== undefined) navigate(buildHref(...(to === "acls" ? ["acls", "tokens"] : [to])));
 }
 
 applyTheme();
-document.documentElement.lang = languageNow();
+document.documentElement.lang = getLanguage();
 addEventListener("click", followLinks);
 addEventListener("keydown", onKey);
-const place = document.getElementById("app");
-if (place !== null) render(<App />, place);
+const root = document.getElementById("app");
+if (root !== null) render(<App />, root);

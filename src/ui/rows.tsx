@@ -1,14 +1,16 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { useLive } from "./live.ts";
-import { Filter, Loaded, STATUS_TEXTS, Title } from "./parts.tsx";
-import { useQuery } from "./place.ts";
+import { Filter, Loaded, STATUS_TEXTS, Title } from "./components.tsx";
+import { useQuery } from "./router.ts";
 import type { Status } from "./rules.ts";
-import { numberText, type TextName, t } from "./text.ts";
+import { formatNumber, type TextName, t } from "./text.ts";
 
-/** As in `main.css`. */
+/** Row height in pixels. Must match `main.css`. */
 const ROW_HEIGHT = 60;
-/** Rows are asked for in steps of this, some before and behind those in sight. */
+/**
+ * Rows are fetched in multiples of this number, including some before and after the visible ones.
+ */
 const STEP = 50;
 
 interface Page<Row> {
@@ -19,20 +21,20 @@ interface Page<Row> {
 }
 
 interface ListProps<Row> {
-  /** A list of the agent's: it searches, sorts and pages. */
+  /** Path of an agent endpoint that searches, sorts and paginates the list. */
   readonly path: string;
   readonly title: string;
   readonly label?: string;
   readonly about: string;
   readonly keyOf: (row: Row) => string;
   readonly row: (row: Row) => ComponentChildren;
-  /** What is said when there is nothing at all. */
+  /** Content shown when the list is empty. */
   readonly empty: ComponentChildren;
-  /** Words for the states of this kind of thing; none: it has no states to choose from. */
+  /** Labels for the status filter. If omitted, the list has no status filter. */
   readonly states?: { readonly [S in Status]?: TextName };
 }
 
-/** A page with a long list, of which only the rows in sight exist. */
+/** A page with a virtualized list, which renders only the rows near the viewport. */
 export function List<Row>({ path, title, label = title, about, keyOf, row, empty, states }: ListProps<Row>) {
   const [filter] = useQuery("filter");
   const [status] = useQuery("status");
@@ -59,7 +61,7 @@ export function List<Row>({ path, title, label = title, about, keyOf, row, empty
   );
 }
 
-/** Shows only what is in one state, with how many there are. */
+/** Buttons that filter by status, each with its count. */
 function States({ counts, states }: { readonly counts: Page<unknown>["Counts"]; readonly states: { readonly [S in Status]?: TextName } }) {
   const [status, setStatus] = useQuery("status");
   const all = (Object.keys(STATUS_TEXTS) as Status[]).filter((each) => counts[each] > 0 || each === status);
@@ -68,7 +70,7 @@ function States({ counts, states }: { readonly counts: Page<unknown>["Counts"]; 
       <legend class="unseen">{t("onlyInState")}</legend>
       {all.map((each) => (
         <button key={each} type="button" class={each} aria-pressed={each === status} onClick={() => setStatus(each === status ? "" : each)}>
-          {t(states[each] ?? STATUS_TEXTS[each])} {numberText(counts[each])}
+          {t(states[each] ?? STATUS_TEXTS[each])} {formatNumber(counts[each])}
         </button>
       ))}
     </fieldset>
@@ -77,7 +79,7 @@ function States({ counts, states }: { readonly counts: Page<unknown>["Counts"]; 
 
 interface RowsProps<Row> extends Pick<ListProps<Row>, "keyOf" | "row"> {
   readonly page: Page<Row>;
-  /** Place of the first row that is there. */
+  /** Index of the first loaded row. */
   readonly from: number;
   readonly label: string;
   readonly onLook: (offset: number) => void;
@@ -86,17 +88,17 @@ interface RowsProps<Row> extends Pick<ListProps<Row>, "keyOf" | "row"> {
 function Rows<Row>({ page, from, label, keyOf, row, onLook }: RowsProps<Row>) {
   const list = useRef<HTMLUListElement>(null);
   useEffect(() => {
-    const look = (): void => {
+    const updateOffset = (): void => {
       const above = -(list.current?.getBoundingClientRect().top ?? 0) / ROW_HEIGHT;
       onLook(Math.max(0, Math.floor(above / STEP - 0.5) * STEP));
     };
-    look();
-    addEventListener("scroll", look, { passive: true });
-    return () => removeEventListener("scroll", look);
+    updateOffset();
+    addEventListener("scroll", updateOffset, { passive: true });
+    return () => removeEventListener("scroll", updateOffset);
   }, []);
-  const behind = Math.max(0, page.Found - from - page.Rows.length);
+  const remaining = Math.max(0, page.Found - from - page.Rows.length);
   return (
-    <ul ref={list} class="rows" aria-label={label} style={{ paddingTop: `${from * ROW_HEIGHT}px`, paddingBottom: `${behind * ROW_HEIGHT}px` }}>
+    <ul ref={list} class="rows" aria-label={label} style={{ paddingTop: `${from * ROW_HEIGHT}px`, paddingBottom: `${remaining * ROW_HEIGHT}px` }}>
       {page.Rows.map((each, at) => (
         <li key={keyOf(each)} aria-setsize={page.Found} aria-posinset={from + at + 1}>
           {row(each)}

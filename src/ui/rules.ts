@@ -1,4 +1,4 @@
-/** Answers of the agent, as far as the pages look at them. */
+/** The fields of the agent's responses that the UI uses. */
 export interface Check {
   readonly Node: string;
   readonly CheckID: string;
@@ -34,17 +34,17 @@ export interface Instance {
 export type Status = "critical" | "warning" | "passing" | "none";
 const ORDER: readonly Status[] = ["critical", "warning", "passing", "none"];
 
-export function worstOf(checks: readonly { readonly Status: string }[]): Status {
+export function getWorstStatus(checks: readonly { readonly Status: string }[]): Status {
   return ORDER.find((status) => checks.some((check) => check.Status === status)) ?? "none";
 }
 
-/** What is not well comes first, then by name. */
-export function sickFirst<T>(items: readonly T[], statusOf: (item: T) => Status, nameOf: (item: T) => string): readonly T[] {
-  return items.toSorted((a, b) => ORDER.indexOf(statusOf(a)) - ORDER.indexOf(statusOf(b)) || nameOf(a).localeCompare(nameOf(b)));
+/** Sorts items by status, worst first, and then by name. */
+export function sortUnhealthyFirst<T>(items: readonly T[], getStatus: (item: T) => Status, getName: (item: T) => string): readonly T[] {
+  return items.toSorted((a, b) => ORDER.indexOf(getStatus(a)) - ORDER.indexOf(getStatus(b)) || getName(a).localeCompare(getName(b)));
 }
 
-/** Whether all words of a filter stand somewhere in the texts, in any letter case. */
-export function meets(filter: string, texts: readonly string[]): boolean {
+/** Reports whether every word of the filter occurs in the texts, ignoring case. */
+export function matchesFilter(filter: string, texts: readonly string[]): boolean {
   const all = texts.join("\n").toLowerCase();
   return filter
     .toLowerCase()
@@ -52,9 +52,12 @@ export function meets(filter: string, texts: readonly string[]): boolean {
     .every((word) => all.includes(word));
 }
 
-/** Why something is not well, in one line: the worst check with the first line of its output. */
-export function reasonOf(checks: readonly Check[]): string {
-  const worst = worstOf(checks);
+/**
+ * Returns the name and first output line of the worst failing check, or an empty string if none
+ * fails.
+ */
+export function getFailureReason(checks: readonly Check[]): string {
+  const worst = getWorstStatus(checks);
   if (worst === "passing" || worst === "none") return "";
   const check = checks.find(({ Status }) => Status === worst);
   if (check === undefined) return "";
@@ -62,14 +65,17 @@ export function reasonOf(checks: readonly Check[]): string {
   return output === "" ? check.Name : `${check.Name}: ${output}`;
 }
 
-export function bytesOfBase64(base64: string): Uint8Array<ArrayBuffer> {
+export function decodeBase64(base64: string): Uint8Array<ArrayBuffer> {
   return Uint8Array.from(atob(base64), (char) => char.charCodeAt(0));
 }
 
-/** A value as text; `undefined` when it is none: its bytes would not survive being edited. */
-export function textOfValue(base64: string | null): string | undefined {
+/**
+ * Decodes a base64 value as UTF-8. Returns `undefined` for binary data, which editing would
+ * corrupt.
+ */
+export function decodeTextValue(base64: string | null): string | undefined {
   try {
-    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytesOfBase64(base64 ?? ""));
+    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(decodeBase64(base64 ?? ""));
   } catch {
     return undefined;
   }

@@ -1,37 +1,37 @@
-import { languageOf, say, sayAgo, type TextName, type Values } from "./texts/say.ts";
+import { selectLanguage, formatMessage, formatDuration, type TextName, type Values } from "./texts/format.ts";
 import type { Language } from "./texts/text.ts";
 
-export { LANGUAGES, type TextName } from "./texts/say.ts";
+export { LANGUAGES, type TextName } from "./texts/format.ts";
 
-const STORED = "language";
-export const storedLanguage = (): string => localStorage.getItem(STORED) ?? "";
-/** The one that was chosen in the settings, else the first of the browser's that the pages know. */
-const chosen = (): Language => languageOf([storedLanguage(), ...navigator.languages]);
+const STORAGE_KEY = "language";
+export const storedLanguage = (): string => localStorage.getItem(STORAGE_KEY) ?? "";
+/** Returns the language chosen in the settings, or else the browser's first supported language. */
+const detectLanguage = (): Language => selectLanguage([storedLanguage(), ...navigator.languages]);
 
-let language = chosen();
-export const languageNow = (): Language => language;
+let language = detectLanguage();
+export const getLanguage = (): Language => language;
 
-/** Empty: that of the browser. */
+/** Sets the UI language. An empty code selects the browser's language. */
 export function setLanguage(code: string): void {
-  if (code === "") localStorage.removeItem(STORED);
-  else localStorage.setItem(STORED, code);
-  language = chosen();
+  if (code === "") localStorage.removeItem(STORAGE_KEY);
+  else localStorage.setItem(STORAGE_KEY, code);
+  language = detectLanguage();
   document.documentElement.lang = language;
 }
 
-/** A text in the reader's language. */
-export const t = (name: TextName, values?: Values): string => say(language, name, values);
-export const ago = (ms: number): string => sayAgo(language, ms);
-export const numberText = (value: number): string => value.toLocaleString(language);
+/** Returns a translated message in the current language. */
+export const t = (name: TextName, values?: Values): string => formatMessage(language, name, values);
+export const formatElapsed = (ms: number): string => formatDuration(language, ms);
+export const formatNumber = (value: number): string => value.toLocaleString(language);
 
-export function clockText(at: number): string {
+export function formatTime(at: number): string {
   const isToday = new Date(at).toDateString() === new Date().toDateString();
   return new Date(at).toLocaleString(language, isToday ? { timeStyle: "medium" } : { dateStyle: "short", timeStyle: "medium" });
 }
 
-export function bytesText(bytes: number): string {
+export function formatBytes(bytes: number): string {
   const [value, unit] = bytes < 1_000 ? [bytes, "byte"] : bytes < 1e6 ? [bytes / 1_000, "kilobyte"] : [bytes / 1e6, "megabyte"];
-  // Only the long form of this one has a plural.
+  // Only the long form of the byte unit has a plural.
   const unitDisplay = unit === "byte" ? "long" : "short";
   return new Intl.NumberFormat(language, { style: "unit", unit, unitDisplay, maximumFractionDigits: 1 }).format(value);
 }

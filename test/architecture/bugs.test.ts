@@ -1,37 +1,37 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { projectFiles, textOf } from "./files.ts";
+import { listProjectFiles, readProjectFile } from "./files.ts";
 
-/** Browsers have no process to stop. */
-const FILES = projectFiles().filter((path) => path.startsWith("src/") && path.endsWith(".ts") && !path.startsWith("src/ui/"));
+/** The UI is excluded, because a browser has no process to stop. */
+const FILES = listProjectFiles().filter((path) => path.startsWith("src/") && path.endsWith(".ts") && !path.startsWith("src/ui/"));
 
-describe("whoever logs an error and goes on", () => {
-  it("lets a fault in Kvorum itself stop the process: by `inBackground`, or by `passBugs` first", () => {
+describe("rejection handlers that log and continue", () => {
+  it("rethrow bugs so that they stop the process", () => {
     assert.deepEqual(
-      FILES.flatMap((path) => swallowing(textOf(path)).map((handler) => `${path}: ${handler}`)),
+      FILES.flatMap((path) => findSwallowingHandlers(readProjectFile(path)).map((handler) => `${path}: ${handler}`)),
       [],
     );
   });
 
-  it("is told when it does not", () => {
+  it("are detected when they swallow bugs", () => {
     const [first, second] = [
       "task.catch((error: unknown) => logger.warn(messageOf(error)));",
       "task.catch((error: unknown) => { passBugs(error); log.warn(); });",
     ];
-    assert.deepEqual([swallowing(first).length, swallowing(second).length], [1, 0]);
+    assert.deepEqual([findSwallowingHandlers(first).length, findSwallowingHandlers(second).length], [1, 0]);
   });
 });
 
-/** Handlers of rejected promises that log without looking what it was, each by its beginning. */
-function swallowing(source: string): readonly string[] {
+/** Returns the beginning of each `.catch` handler that logs an error without rethrowing bugs. */
+function findSwallowingHandlers(source: string): readonly string[] {
   return [...source.matchAll(/\.catch\(/g)]
-    .map(({ index }) => argumentAt(source, index + ".catch(".length))
+    .map(({ index }) => readArgument(source, index + ".catch(".length))
     .filter((handler) => /\blog(?:ger)?\.(debug|info|warn|error)\(/.test(handler) && !/\bpassBugs\(|\bthrow error\b/.test(handler))
     .map((handler) => handler.slice(0, 100));
 }
 
-/** What stands between the brackets that have just been opened. */
-function argumentAt(source: string, from: number): string {
+/** Returns the source text from `from` up to the matching closing parenthesis. */
+function readArgument(source: string, from: number): string {
   let depth = 1;
   for (let at = from; at < source.length; at++) {
     if (source[at] === "(") depth++;

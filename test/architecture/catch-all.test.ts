@@ -1,23 +1,23 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { catchAllBranches } from "./catch-all.ts";
-import { projectFiles, textOf } from "./files.ts";
+import { findCatchAllBranches } from "./catch-all.ts";
+import { listProjectFiles, readProjectFile } from "./files.ts";
 
-describe("branches on the kind of something", () => {
-  it("are exhaustive: the last one does not take whatever the union gets later", () => {
-    const sources = projectFiles().filter((path) => path.startsWith("src/") && path.endsWith(".ts"));
-    const asked = sources.filter((path) => /\b(kind|type) === "/.test(textOf(path)));
+describe("branches on a discriminated union", () => {
+  it("have no catch-all branch that would hide a new union member", () => {
+    const sources = listProjectFiles().filter((path) => path.startsWith("src/") && path.endsWith(".ts"));
+    const candidates = sources.filter((path) => /\b(kind|type) === "/.test(readProjectFile(path)));
     assert.deepEqual(
-      asked.flatMap((path) => catchAllBranches(textOf(path)).map((where) => `${path}:${where}`)),
+      candidates.flatMap((path) => findCatchAllBranches(readProjectFile(path)).map((where) => `${path}:${where}`)),
       [],
     );
   });
 
-  it("are told when they are not", () => {
+  it("are detected when they end in a catch-all branch", () => {
     const chain = (last: string): string => `if (e.kind === "a") one();\nelse if (e.kind === "b") two();\nelse ${last}`;
-    assert.deepEqual(catchAllBranches(chain("three();")), ["1: e.kind"]);
-    assert.deepEqual(catchAllBranches(chain("unreachable(e);")), []);
-    assert.deepEqual(catchAllBranches(`const n = kind === "a" ? 1 : kind === "b" ? 2 : 3;`), ["1: kind"]);
-    assert.deepEqual(catchAllBranches(`const n = kind === "a" ? 1 : 2;`), []);
+    assert.deepEqual(findCatchAllBranches(chain("three();")), ["1: e.kind"]);
+    assert.deepEqual(findCatchAllBranches(chain("unreachable(e);")), []);
+    assert.deepEqual(findCatchAllBranches(`const n = kind === "a" ? 1 : kind === "b" ? 2 : 3;`), ["1: kind"]);
+    assert.deepEqual(findCatchAllBranches(`const n = kind === "a" ? 1 : 2;`), []);
   });
 });

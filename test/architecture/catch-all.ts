@@ -1,18 +1,19 @@
 import ts from "typescript";
 
 /**
- * Chains of three or more branches on one `kind` (or `type`) whose last branch takes whatever is left, as "line: text". A member that the union gets
- * later falls into that branch unseen; a `switch` that ends in `unreachable` does not compile then.
+ * Finds chains of three or more branches on one `kind` or `type` that end in a catch-all, and
+ * returns them as "line: subject". A new union member would silently fall into that branch, whereas
+ * a `switch` that ends in `unreachable` would fail to compile.
  */
-export function catchAllBranches(source: string): readonly string[] {
+export function findCatchAllBranches(source: string): readonly string[] {
   const file = ts.createSourceFile("source.ts", source, ts.ScriptTarget.ES2023, true);
   const found: string[] = [];
   const visit = (node: ts.Node): void => {
-    const asked = branchOf(node);
-    const outer = branchOf(node.parent);
-    // The first of a chain is looked at, with all that follow it.
-    if (asked !== undefined && !(outer?.subject === asked.subject && outer.otherwise === node)) {
-      if (isCatchAll(asked)) found.push(`${file.getLineAndCharacterOfPosition(node.getStart()).line + 1}: ${asked.subject}`);
+    const current = parseBranch(node);
+    const outer = parseBranch(node.parent);
+    // Check each chain once, starting from its first branch.
+    if (current !== undefined && !(outer?.subject === current.subject && outer.otherwise === node)) {
+      if (isCatchAll(current)) found.push(`${file.getLineAndCharacterOfPosition(node.getStart()).line + 1}: ${current.subject}`);
     }
     ts.forEachChild(node, visit);
   };
@@ -21,7 +22,7 @@ export function catchAllBranches(source: string): readonly string[] {
 }
 
 interface Branch {
-  /** What is compared, such as `event.kind`. */
+  /** The expression being compared, such as `event.kind`. */
   readonly subject: string;
   readonly otherwise: ts.Node | undefined;
 }
@@ -29,14 +30,14 @@ interface Branch {
 function isCatchAll(first: Branch): boolean {
   let tests = 1;
   let { otherwise } = first;
-  for (let next = branchOf(otherwise); next?.subject === first.subject; next = branchOf(otherwise)) {
+  for (let next = parseBranch(otherwise); next?.subject === first.subject; next = parseBranch(otherwise)) {
     tests += 1;
     otherwise = next.otherwise;
   }
   return tests > 1 && otherwise !== undefined && !/\bunreachable\(/.test(otherwise.getText());
 }
 
-function branchOf(node: ts.Node | undefined): Branch | undefined {
+function parseBranch(node: ts.Node | undefined): Branch | undefined {
   if (node === undefined) return undefined;
   if (ts.isIfStatement(node)) return branch(node.expression, node.elseStatement);
   return ts.isConditionalExpression(node) ? branch(node.condition, node.whenFalse) : undefined;

@@ -2,31 +2,31 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { COMMAND_NUMBERS } from "../../src/server/state/command-codec.ts";
 import { COMMANDS } from "../../src/server/state/commands.ts";
-import { textOf } from "./files.ts";
+import { readProjectFile } from "./files.ts";
 
 const LEDGER = "test/architecture/command-numbers.txt";
 
-describe("the numbers of commands in the log", () => {
+describe("Raft log command numbers", () => {
   const inCode = [...COMMAND_NUMBERS].map(([number, name]) => `${number} ${name}`);
-  const everGiven = textOf(LEDGER)
+  const recorded = readProjectFile(LEDGER)
     .split("\n")
     .filter((line) => /^\d/.test(line));
 
-  it("are never taken back nor given a second meaning", () => {
+  it("are never removed or reused", () => {
     assert.deepEqual(
-      everGiven.filter((line) => !inCode.includes(line)),
+      recorded.filter((line) => !inCode.includes(line)),
       [],
     );
   });
 
-  it(`are noted down in ${LEDGER} as soon as they are given`, () => {
+  it(`are all recorded in ${LEDGER}`, () => {
     assert.deepEqual(
-      inCode.filter((line) => !everGiven.includes(line)),
+      inCode.filter((line) => !recorded.includes(line)),
       [],
     );
   });
 
-  it("are each given once, and leave the bit free that says a command may be left out", () => {
+  it("are unique and do not collide with the flag bit for ignorable commands", () => {
     assert.equal(COMMAND_NUMBERS.size, Object.keys(COMMANDS).length + 2, "the store applies two commands itself");
     assert([...COMMAND_NUMBERS.keys()].every((number) => number >= 1 && (number & 0x7f) !== 0 && number <= 0xff));
   });

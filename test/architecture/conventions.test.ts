@@ -2,56 +2,56 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { projectFiles, ROOT, textOf } from "./files.ts";
+import { listProjectFiles, ROOT, readProjectFile } from "./files.ts";
 import { ALLOWED_IMPORTS } from "./modules.ts";
 
-const files = projectFiles();
+const files = listProjectFiles();
 const code = files.filter((path) => /\.(ts|mjs)$/.test(path) && !path.endsWith(".golden.ts"));
 
-describe("the house", () => {
-  it("has a page about itself in every room", () => {
-    const built = Object.keys(ALLOWED_IMPORTS).filter((room) => room !== "lib/template" && files.some((path) => path.startsWith(`src/${room}/`)));
+describe("the codebase", () => {
+  it("has a README in every module", () => {
+    const built = Object.keys(ALLOWED_IMPORTS).filter((name) => name !== "lib/template" && files.some((path) => path.startsWith(`src/${name}/`)));
     assert.deepEqual(
-      built.filter((room) => !existsSync(join(ROOT, "src", room, "README.md"))),
+      built.filter((name) => !existsSync(join(ROOT, "src", name, "README.md"))),
       [],
     );
   });
 
-  it("has nothing put off and no test left out", () => {
-    // Written in halves, so that this file does not find itself.
-    const putOff = new RegExp(`\\b(${["TO" + "DO", "FIX" + "ME", "HA" + "CK", "X" + "XX"].join("|")})\\b`);
-    const leftOut = /\b(?:it|test|describe)\.(?:only|skip|todo)\b|[{,]\s*(?:only|skip|todo):/;
+  it("has no to-do markers and no skipped or focused tests", () => {
+    // The words are split so that this file does not match itself.
+    const marker = new RegExp(`\\b(${["TO" + "DO", "FIX" + "ME", "HA" + "CK", "X" + "XX"].join("|")})\\b`);
+    const skipped = /\b(?:it|test|describe)\.(?:only|skip|todo)\b|[{,]\s*(?:only|skip|todo):/;
     assert.deepEqual(
-      code.flatMap((path) => where(path, (line) => putOff.test(line) || (path.startsWith("test/") && leftOut.test(line)))),
+      code.flatMap((path) => findLines(path, (line) => marker.test(line) || (path.startsWith("test/") && skipped.test(line)))),
       [],
     );
   });
 
-  it("changes nothing that it has exported: the built parts of the program pass on values", () => {
+  it("has no mutable exports, because the built bundles copy exported values", () => {
     assert.deepEqual(
-      code.filter((path) => path.startsWith("src/") && /^export let /m.test(textOf(path))),
+      code.filter((path) => path.startsWith("src/") && /^export let /m.test(readProjectFile(path))),
       [],
     );
   });
 
-  it("leaves a test out in one place only, the one that says so loudly", () => {
+  it("skips tests only through cannotRun", () => {
     const own = "test/support/missing.ts";
     assert.deepEqual(
-      code.filter((path) => path !== own && path.startsWith("test/") && /\bt\.skip\(/.test(textOf(path))),
+      code.filter((path) => path !== own && path.startsWith("test/") && /\bt\.skip\(/.test(readProjectFile(path))),
       [],
     );
   });
 
-  it("explains every limit", () => {
+  it("documents every limit", () => {
     const limits = files.filter((path) => /^src\/.*\blimits\.ts$/.test(path));
     assert.deepEqual(
-      limits.flatMap((path) => unexplained(path)),
+      limits.flatMap((path) => findUndocumentedLimits(path)),
       [],
     );
   });
 
-  it("applies every limit", () => {
-    const sources = code.filter((path) => path.startsWith("src/") && !path.endsWith("/index.ts")).map((path) => [path, textOf(path)] as const);
+  it("uses every limit", () => {
+    const sources = code.filter((path) => path.startsWith("src/") && !path.endsWith("/index.ts")).map((path) => [path, readProjectFile(path)] as const);
     const limits = sources.filter(([path]) => path.endsWith("/limits.ts"));
     const dead = limits.flatMap(([path, text]) =>
       [...text.matchAll(/^export const (\w+)/gm)]
@@ -63,15 +63,18 @@ describe("the house", () => {
   });
 });
 
-function where(path: string, matches: (line: string) => boolean): readonly string[] {
-  return textOf(path)
+function findLines(path: string, matches: (line: string) => boolean): readonly string[] {
+  return readProjectFile(path)
     .split("\n")
     .flatMap((line, at) => (matches(line) ? [`${path}:${at + 1}: ${line.trim().slice(0, 160)}`] : []));
 }
 
-/** Numbers of a limits file that no comment speaks of: neither on the line, nor above it, nor above the lines it stands together with. */
-function unexplained(path: string): readonly string[] {
-  const all = textOf(path).split("\n");
+/**
+ * Returns the numeric limits in a file that have no comment on their line, above it, or above their
+ * group of adjacent limits.
+ */
+function findUndocumentedLimits(path: string): readonly string[] {
+  const all = readProjectFile(path).split("\n");
   let explained = false;
   return all.flatMap((line, at) => {
     const comment = /^\s*(\/\/|\/?\*)/.test(line);

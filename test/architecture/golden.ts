@@ -1,21 +1,27 @@
 import assert from "node:assert/strict";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { ROOT, textOf } from "./files.ts";
+import { ROOT, readProjectFile } from "./files.ts";
 
-/** Compares a text with a file of the project. With UPDATE=1 in the environment the file is written instead, for the change to be looked at. */
-export function mustEqualFile(path: string, text: string): void {
+/**
+ * Asserts that a project file equals `text`. With UPDATE=1, rewrites the file instead so that the
+ * diff can be reviewed.
+ */
+export function assertGoldenFile(path: string, text: string): void {
   if (process.env["UPDATE"] === "1") writeFileSync(join(ROOT, path), text);
-  assert(existsSync(join(ROOT, path)), `${path} is missing: make it with UPDATE=1`);
-  assert.equal(textOf(path), text, `${path} is not what the source says: look at the change, then UPDATE=1 npm test -- architecture`);
+  assert(existsSync(join(ROOT, path)), `${path} is missing; create it with UPDATE=1`);
+  assert.equal(readProjectFile(path), text, `${path} is out of date; review the change, then run UPDATE=1 npm test -- architecture`);
 }
 
-/** Stands between the part of a page that is written by hand and the one that is made from the source. */
+/** Separates the handwritten part of a document from the generated part. */
 const MARK = "<!-- From here on made from the source: UPDATE=1 npm test -- architecture -->\n";
 
-/** Compares a text with the part of a page below the mark; with UPDATE=1 as `mustEqualFile`. What stands above it is written by hand. */
-export function mustEndFile(path: string, text: string): void {
-  const [byHand = "", made] = existsSync(join(ROOT, path)) ? textOf(path).split(MARK) : [];
-  assert(made !== undefined, `${path} is missing, or has no line "${MARK.trim()}"`);
-  mustEqualFile(path, `${byHand}${MARK}\n${text}`);
+/**
+ * Asserts that the generated part of a document, below the marker, equals `text`. Supports UPDATE=1
+ * like `assertGoldenFile`.
+ */
+export function assertGeneratedSection(path: string, text: string): void {
+  const [handwritten = "", generated] = existsSync(join(ROOT, path)) ? readProjectFile(path).split(MARK) : [];
+  assert(generated !== undefined, `${path} is missing, or has no line "${MARK.trim()}"`);
+  assertGoldenFile(path, `${handwritten}${MARK}\n${text}`);
 }

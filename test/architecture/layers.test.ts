@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { posix } from "node:path";
 import { describe, it } from "node:test";
-import { circlesOf } from "./cycles.ts";
-import { importsOf, projectFiles, textOf } from "./files.ts";
+import { findCycles } from "./cycles.ts";
+import { parseImports, listProjectFiles, readProjectFile } from "./files.ts";
 import { ALLOWED_IMPORTS, BASE_MODULES, findModule, LAYERS, PURE_MODULES } from "./modules.ts";
 
-const sources = projectFiles().filter((path) => path.startsWith("src/") && path.endsWith(".ts"));
+const sources = listProjectFiles().filter((path) => path.startsWith("src/") && path.endsWith(".ts"));
 
 describe("the module table", () => {
   it("assigns every source file to a module", () => {
@@ -16,7 +16,7 @@ describe("the module table", () => {
   });
 
   it("has no cycle", () => {
-    assert.deepEqual(circlesOf(new Map(Object.entries(ALLOWED_IMPORTS))), []);
+    assert.deepEqual(findCycles(new Map(Object.entries(ALLOWED_IMPORTS))), []);
   });
 
   it("allows no import from a higher layer", () => {
@@ -30,20 +30,20 @@ describe("the module table", () => {
 
 describe("imports", () => {
   it("follow the module table", () => {
-    const violations = sources.flatMap((path) => importsOf(textOf(path)).flatMap((specifier) => checkImport(path, specifier)));
+    const violations = sources.flatMap((path) => parseImports(readProjectFile(path)).flatMap((specifier) => checkImport(path, specifier)));
     assert.deepEqual(violations, []);
   });
 
   it("form no cycle of files, even through types", () => {
-    const files = projectFiles().filter((path) => /\.(ts|mjs)$/.test(path));
-    assert.deepEqual(circlesOf(new Map(files.map((path) => [path, listLocalImports(path)]))), []);
+    const files = listProjectFiles().filter((path) => /\.(ts|mjs)$/.test(path));
+    assert.deepEqual(findCycles(new Map(files.map((path) => [path, listLocalImports(path)]))), []);
   });
 });
 
 describe("the import checks", () => {
   it("detect cycles", () => {
     const imports = { a: ["b"], b: ["c", "d"], c: ["a"], d: ["e"], e: [], f: ["f"] };
-    assert.deepEqual(circlesOf(new Map(Object.entries(imports))), [["a", "b", "c"], ["f"]]);
+    assert.deepEqual(findCycles(new Map(Object.entries(imports))), [["a", "b", "c"], ["f"]]);
   });
 
   it("detect forbidden imports", () => {
@@ -57,7 +57,7 @@ describe("the import checks", () => {
 });
 
 function listLocalImports(path: string): readonly string[] {
-  return importsOf(textOf(path))
+  return parseImports(readProjectFile(path))
     .filter((specifier) => specifier.startsWith("."))
     .map((specifier) => posix.join(posix.dirname(path), specifier));
 }

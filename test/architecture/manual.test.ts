@@ -5,44 +5,44 @@ import { describe, it } from "node:test";
 import { cliPage } from "../../scripts/manual/cli-page.ts";
 import { settingsPage } from "../../scripts/manual/settings-page.ts";
 import { SETTINGS } from "../../src/daemon/config/table/index.ts";
-import { projectFiles, ROOT, textOf } from "./files.ts";
-import { mustEndFile } from "./golden.ts";
+import { listProjectFiles, ROOT, readProjectFile } from "./files.ts";
+import { assertGeneratedSection } from "./golden.ts";
 
 describe("the manual", () => {
-  it("has every command in docs/cli.md, as its help describes it", async () => mustEndFile("docs/cli.md", await cliPage()));
+  it("documents every command in docs/cli.md, matching its help text", async () => assertGeneratedSection("docs/cli.md", await cliPage()));
 
-  it("has every setting in docs/configuration.md", () => mustEndFile("docs/configuration.md", settingsPage()));
+  it("documents every setting in docs/configuration.md", () => assertGeneratedSection("docs/configuration.md", settingsPage()));
 
-  it("says what every setting does that has an effect", () => {
+  it("describes every setting that has an effect", () => {
     assert.deepEqual(
       SETTINGS.filter(({ effect, about }) => effect === undefined && about === "").map(({ key }) => key),
       [],
     );
   });
 
-  it("has no link that leads nowhere", () => {
+  it("has no broken links", () => {
     assert.deepEqual(
-      projectFiles()
+      listProjectFiles()
         .filter((path) => path.endsWith(".md"))
-        .flatMap(deadLinks),
+        .flatMap(findBrokenLinks),
       [],
     );
   });
 });
 
-/** Links of a page to files that are not there, or to headings that they do not have. */
-function deadLinks(path: string): readonly string[] {
-  const links = [...withoutCode(textOf(path)).matchAll(/\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)/g)];
+/** Returns a document's links to missing files or headings. */
+function findBrokenLinks(path: string): readonly string[] {
+  const links = [...withoutCode(readProjectFile(path)).matchAll(/\]\((?!\w+:)([^)#\s]*)(?:#([^)\s]*))?\)/g)];
   return links.flatMap(([link, to = "", heading]) => {
     const target = to === "" ? path : join(dirname(path), to);
-    const isThere = existsSync(join(ROOT, target)) && (heading === undefined || headings(target).has(heading));
-    return isThere ? [] : [`${path}: ${link}`];
+    const exists = existsSync(join(ROOT, target)) && (heading === undefined || listAnchors(target).has(heading));
+    return exists ? [] : [`${path}: ${link}`];
   });
 }
 
-/** As GitHub names them in links. */
-function headings(path: string): ReadonlySet<string> {
-  const found = withoutCode(textOf(path)).matchAll(/^#+ (.+)$/gm);
+/** Returns a document's heading anchors, as GitHub generates them. */
+function listAnchors(path: string): ReadonlySet<string> {
+  const found = withoutCode(readProjectFile(path)).matchAll(/^#+ (.+)$/gm);
   return new Set(
     [...found].map(([, text = ""]) =>
       text

@@ -4,10 +4,10 @@ import { ROUTES } from "../../src/api/consul/routes/index.ts";
 import { COMMANDS } from "../../src/cli/commands.ts";
 import { ROOT as SETTINGS } from "../../src/daemon/config/schema/root.ts";
 import { HANDLERS } from "../../src/orchestrator/control/handle.ts";
-import { ROOT, textOf } from "./files.ts";
+import { ROOT, readProjectFile } from "./files.ts";
 import { listCommands, listEngineRoutes, listExports, listRoutes, listSettings } from "./public-interface.ts";
 
-const RELEASED = textOf("test/architecture/released-interface.txt").split("\n");
+const RELEASED = readProjectFile("test/architecture/released-interface.txt").split("\n");
 
 const CURRENT: Readonly<Record<string, () => readonly string[] | Promise<readonly string[]>>> = {
   route: () => listRoutes(ROUTES),

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type * as TypeScript from "typescript";
 import type { Route } from "../../src/api/consul/route.ts";
 import type { COMMANDS } from "../../src/cli/commands.ts";
-import type { Keys, Kind } from "../../src/daemon/config/schema/kinds.ts";
+import type { KeySchema, SettingKind } from "../../src/daemon/config/schema/kinds.ts";
 import { ROOT } from "./files.ts";
 
 const ts = createRequire(join(ROOT, "package.json"))("typescript") as typeof TypeScript;
@@ -23,8 +23,8 @@ export function listEngineRoutes(handlers: object): readonly string[] {
   return Object.keys(handlers).map((route) => `engine-route ${route}`);
 }
 
-export function listSettings({ kinds, aliases }: Keys, prefix = ""): readonly string[] {
-  const listNested = (kind: Kind, path: string): readonly string[] => {
+export function listSettings({ kinds, aliases }: KeySchema, prefix = ""): readonly string[] {
+  const listNested = (kind: SettingKind, path: string): readonly string[] => {
     if ("of" in kind) return listNested(kind.of, path);
     // A sidecar is a service again, which would recurse forever.
     return kind.kind === "object" && !path.endsWith(".sidecar_service") ? listSettings(kind.keys(), `${path}.`) : [];

@@ -4,26 +4,26 @@ import { COMMAND_NUMBERS, commandVersion } from "../../src/server/state/command-
 import { FIELD_VERSIONS } from "../../src/server/state/field-versions.ts";
 import { LOG_VERSION } from "../../src/server/state/log-version.ts";
 import { OBJECT_TABLE_NAMES } from "../../src/server/state/objects/tables.ts";
-import { textOf } from "./files.ts";
+import { readProjectFile } from "./files.ts";
 import { listStoredFields } from "./stored-fields.ts";
 
 /** The fields of released versions: path to log version. */
 const RELEASED: ReadonlyMap<string, number> = new Map(
-  textOf("test/architecture/released-fields.txt")
+  readProjectFile("test/architecture/released-fields.txt")
     .split("\n")
     .filter((line) => /^\d/.test(line))
     .map((line) => [line.slice(line.indexOf(" ") + 1), Number.parseInt(line, 10)]),
 );
 const LAST_RELEASED = Math.max(...RELEASED.values());
 
-const rootOf = (path: string): string => path.slice(0, path.indexOf("/"));
+const getRoot = (path: string): string => path.slice(0, path.indexOf("/"));
 const covers = (parent: string, path: string): boolean => path === parent || path.startsWith(`${parent}.`) || path.startsWith(`${parent}=`);
 
 /** Returns the newest version that the field, one of its parents or its command declares. */
 function declaredVersion(path: string): number {
   const ofFields = Object.entries(FIELD_VERSIONS).flatMap(([parent, [since]]) => (covers(parent, path) ? [since] : []));
-  const command = [...COMMAND_NUMBERS.values()].find((type) => type === rootOf(path));
-  const isObjectRow = OBJECT_TABLE_NAMES.some((name) => name === rootOf(path));
+  const command = [...COMMAND_NUMBERS.values()].find((type) => type === getRoot(path));
+  const isObjectRow = OBJECT_TABLE_NAMES.some((name) => name === getRoot(path));
   return Math.max(...ofFields, command === undefined ? 0 : commandVersion(command), isObjectRow ? 1 : 0);
 }
 
@@ -58,7 +58,7 @@ describe("versions of stored commands and fields", () => {
 
   it("does not send older servers a command field that they would drop", () => {
     const commands: readonly string[] = [...COMMAND_NUMBERS.values()];
-    const kept = Object.entries(FIELD_VERSIONS).filter(([path, [, policy]]) => policy === "keep" && commands.includes(rootOf(path)));
+    const kept = Object.entries(FIELD_VERSIONS).filter(([path, [, policy]]) => policy === "keep" && commands.includes(getRoot(path)));
     assert.deepEqual(kept, []);
   });
 });

@@ -1,22 +1,22 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { checkSamples, fuzz, shownInput } from "./fuzz.ts";
+import { checkSamples, fuzz, formatInput } from "./fuzz.ts";
 import { TARGETS } from "./targets.ts";
 
-/** `npm run fuzz` goes on from other seeds, for as long as one likes. */
+/** Inputs per target. `npm run fuzz` continues with other seeds for any duration. */
 const INPUTS = 1_500;
 const SLOW_PARSERS_MS = 1_000;
 
-describe("parsers, whatever comes in", () => {
+describe("parsers under fuzzing", () => {
   for (const target of TARGETS)
     it(target.name, async () => {
       await checkSamples(target);
       const until = performance.now() + SLOW_PARSERS_MS;
       const found = await fuzz(target, 1, (tried) => tried < INPUTS && performance.now() < until);
-      assert.equal(found && `npm run fuzz -- --only ${target.name} --seed ${found.seed}: ${shownInput(found.input)}\n${found.fault}`, undefined);
+      assert.equal(found && `npm run fuzz -- --only ${target.name} --seed ${found.seed}: ${formatInput(found.input)}\n${found.failure}`, undefined);
     });
 
-  it("are told by the seed and the shortest input when they fail", async () => {
+  it("reports the seed and the minimized input of a failure", async () => {
     const check = (input: Buffer): void => assert.ok(!input.includes("]["), "it has both");
     const target = { name: "odd", samples: ["a[bc]d", "[[x]]"], check };
     const found = await fuzz(target, 1, (tried) => tried < 100_000);

@@ -15,41 +15,41 @@ import datagrams from "../unit/cluster/gossip/vectors/datagrams.json" with { typ
 import exchanges from "../unit/cluster/gossip/vectors/streams.json" with { type: "json" };
 import { StoreHarness } from "../unit/server/state/harness.ts";
 import type { FuzzTarget } from "./fuzz.ts";
-import { same, unlessRefused } from "./refusals.ts";
+import { assertSame, tryParse } from "./assertions.ts";
 
-const bytesOf = (rows: readonly { readonly hex: string }[]): readonly Buffer[] => rows.map(({ hex }) => Buffer.from(hex, "hex"));
+const decodeHexRows = (rows: readonly { readonly hex: string }[]): readonly Buffer[] => rows.map(({ hex }) => Buffer.from(hex, "hex"));
 const OPEN = { keys: [], verify: false };
 
-/** What agents send each other by UDP. */
+/** Gossip datagrams (UDP). */
 const gossip: FuzzTarget = {
   name: "gossip",
-  samples: bytesOf(datagrams.datagrams),
+  samples: decodeHexRows(datagrams.datagrams),
   check(input) {
     for (const message of decodeDatagram(input, OPEN, (fault) => assert.ok(fault instanceof WireError))) {
-      same(decodeMessage(encodeMessage(message)), message, "another message when it is written and read again");
+      assertSame(decodeMessage(encodeMessage(message)), message, "the message changed in an encode/decode round trip");
       if (message.kind !== "user") continue;
-      const inner = unlessRefused(() => decodeSerf(message.payload), WireError);
-      if (inner !== undefined) same(decodeSerf(encodeSerf(inner)), inner, "another message when it is written and read again");
+      const inner = tryParse(() => decodeSerf(message.payload), WireError);
+      if (inner !== undefined) assertSame(decodeSerf(encodeSerf(inner)), inner, "the message changed in an encode/decode round trip");
     }
     decodeTags(input);
   },
 };
 
-/** What they send by TCP, whole and in two pieces. */
+/** Gossip streams (TCP), read in one chunk and in two. */
 const streams: FuzzTarget = {
   name: "gossip-stream",
-  samples: bytesOf(exchanges.exchanges.map(({ request }) => request)),
+  samples: decodeHexRows(exchanges.exchanges.map(({ request }) => request)),
   check(input) {
-    const read = (...pieces: readonly Buffer[]): unknown => {
+    const read = (...chunks: readonly Buffer[]): unknown => {
       const reader = new StreamReader(OPEN);
       let found: unknown;
-      for (const [at, piece] of pieces.entries()) found ??= reader.push(piece, at === pieces.length - 1);
+      for (const [at, chunk] of chunks.entries()) found ??= reader.push(chunk, at === chunks.length - 1);
       return found;
     };
-    const whole = unlessRefused(() => read(input), WireError);
+    const whole = tryParse(() => read(input), WireError);
     const middle = input.length >> 1;
-    const pieces = unlessRefused(() => read(input.subarray(0, middle), input.subarray(middle)), WireError);
-    assert.ok(whole === undefined || pieces !== undefined, "it depends on where the stream is cut");
+    const chunks = tryParse(() => read(input.subarray(0, middle), input.subarray(middle)), WireError);
+    assert.ok(whole === undefined || chunks !== undefined, "the result depends on where the stream is split");
   },
 };
 
@@ -57,14 +57,14 @@ const msgpack: FuzzTarget = {
   name: "msgpack",
   samples: [{ a: [1, -2.5, 2n ** 63n, null, true, "é"], b: Buffer.from([0, 255]), c: { d: undefined } }, [], "x".repeat(40)].map(encodeMsgpack),
   check(input) {
-    const value = unlessRefused(() => ({ decoded: decodeMsgpack(input) }), KvorumError);
+    const value = tryParse(() => ({ decoded: decodeMsgpack(input) }), KvorumError);
     if (value === undefined) return;
     const again = encodeMsgpack(value.decoded);
-    assert.ok(encodeMsgpack(decodeMsgpack(again)).equals(again), "other bytes when it is read and written again");
+    assert.ok(encodeMsgpack(decodeMsgpack(again)).equals(again), "the bytes changed in a decode/encode round trip");
   },
 };
 
-/** The same names as another library reads, where those are plain. */
+/** DNS queries. Plain names must match what an independent library decodes. */
 const dns: FuzzTarget = {
   name: "dns",
   samples: [
@@ -80,26 +80,29 @@ const dns: FuzzTarget = {
   check(input) {
     const decoded = decodeQuestion(input);
     if (decoded.kind !== "question" || !/^[a-z0-9.-]+$/i.test(decoded.question.name)) return;
-    const theirs = unlessRefused(() => decode(input), Error);
+    const theirs = tryParse(() => decode(input), Error);
     if (theirs?.questions?.length === 1) assert.equal(decoded.question.name, theirs.questions[0]?.name);
   },
 };
 
-/** The state as servers keep it and send it to each other. */
+/** State snapshots, as servers store and exchange them. */
 const state: FuzzTarget = {
   name: "snapshot",
-  samples: [stateOf()],
-  check: async (input) => void (await orRefused(inspectSnapshot([input]))),
+  samples: [buildSnapshot()],
+  check: async (input) => void (await ignoreRejection(inspectSnapshot([input]))),
 };
 
-/** What users restore: the tar in it, since whatever is no gzip ends there. */
+/**
+ * Snapshot archives that users restore. The inner tar is mutated, because invalid gzip would be
+ * rejected before reaching the parser.
+ */
 const archive: FuzzTarget = {
   name: "snapshot-archive",
-  samples: [await tarOf(stateOf())],
-  check: async (input) => void (await orRefused(inspectArchive(only(gzipSync(input, { level: 1 }))))),
+  samples: [await buildTar(buildSnapshot())],
+  check: async (input) => void (await ignoreRejection(inspectArchive(singleChunk(gzipSync(input, { level: 1 }))))),
 };
 
-async function orRefused<T>(reading: Promise<T>): Promise<T | undefined> {
+async function ignoreRejection<T>(reading: Promise<T>): Promise<T | undefined> {
   try {
     return await reading;
   } catch (error) {
@@ -108,7 +111,7 @@ async function orRefused<T>(reading: Promise<T>): Promise<T | undefined> {
   }
 }
 
-function stateOf(): Buffer {
+function buildSnapshot(): Buffer {
   const bench = new StoreHarness();
   bench.node();
   bench.service("web");
@@ -117,14 +120,14 @@ function stateOf(): Buffer {
   return Buffer.concat([...bench.store.snapshot().chunks()]);
 }
 
-async function tarOf(content: Buffer): Promise<Buffer> {
+async function buildTar(content: Buffer): Promise<Buffer> {
   const meta = { index: asIndex(42), term: asTerm(3), configuration: { servers: [] }, configurationIndex: asIndex(7) };
   const parts: Uint8Array[] = [];
-  for await (const part of writeArchive({ meta, sizeBytes: content.length, chunks: only(content), id: "3-42-99" })) parts.push(part);
+  for await (const part of writeArchive({ meta, sizeBytes: content.length, chunks: singleChunk(content), id: "3-42-99" })) parts.push(part);
   return gunzipSync(Buffer.concat(parts));
 }
 
-async function* only(bytes: Buffer): AsyncGenerator<Uint8Array> {
+async function* singleChunk(bytes: Buffer): AsyncGenerator<Uint8Array> {
   yield bytes;
 }
 

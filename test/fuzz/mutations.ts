@@ -1,9 +1,9 @@
-import { numbers } from "../support/numbers.ts";
+import { createSeededRandom } from "../support/numbers.ts";
 
-/** No input is longer: parsers are to be tried often. */
-const LONGEST_BYTES = 16 * 1024;
+/** Maximum input size. Small inputs allow more iterations. */
+const MAX_INPUT_BYTES = 16 * 1024;
 
-/** What has broken parsers before. */
+/** Fragments that commonly break parsers. */
 const NASTY = [
   "",
   "\0",
@@ -46,23 +46,24 @@ const NASTY = [
   "*a",
 ];
 
-/** Makes an input out of a seed: a sample, or nothing, that was spoilt in some places. */
-export function inputOf(seed: number, samples: readonly Buffer[]): Buffer {
-  const below = numbers(seed);
-  for (let turn = 0; turn < 3; turn++) below(2); // the first numbers of neighbouring seeds are alike
+/** Generates an input from a seed by mutating a sample or an empty buffer. */
+export function generateInput(seed: number, samples: readonly Buffer[]): Buffer {
+  const below = createSeededRandom(seed);
+  // discard the first values, which are similar for adjacent seeds
+  for (let turn = 0; turn < 3; turn++) below(2);
   const pick = <T>(all: readonly T[]): T | undefined => all[below(Math.max(1, all.length))];
   let bytes: Buffer = below(20) === 0 ? Buffer.alloc(0) : Buffer.from(pick(samples) ?? "");
-  for (let left = 1 + below(6); left > 0; left--) bytes = mutated(bytes, { below, pick, samples });
-  return bytes.subarray(0, LONGEST_BYTES);
+  for (let left = 1 + below(6); left > 0; left--) bytes = mutate(bytes, { below, pick, samples });
+  return bytes.subarray(0, MAX_INPUT_BYTES);
 }
 
-interface Chance {
+interface MutationContext {
   readonly below: (limit: number) => number;
   readonly pick: <T>(all: readonly T[]) => T | undefined;
   readonly samples: readonly Buffer[];
 }
 
-function mutated(bytes: Buffer, { below, pick, samples }: Chance): Buffer {
+function mutate(bytes: Buffer, { below, pick, samples }: MutationContext): Buffer {
   const at = below(bytes.length + 1);
   const end = Math.min(bytes.length, at + 1 + below(below(2) === 0 ? 4 : 64));
   const around = (middle: Uint8Array, after = at): Buffer => Buffer.concat([bytes.subarray(0, at), middle, bytes.subarray(after)]);

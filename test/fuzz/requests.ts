@@ -1,23 +1,23 @@
 import assert from "node:assert/strict";
 import { decodeBody } from "../../src/api/consul/body.ts";
-import { readPlain, withPlainLine } from "../../src/api/consul/plain-request.ts";
+import { parsePlainRequest, normalizeRequestLine } from "../../src/api/consul/plain-request.ts";
 import { Query } from "../../src/api/consul/query.ts";
-import { resolve } from "../../src/api/consul/resolve.ts";
+import { resolveRequestTarget } from "../../src/api/consul/resolve.ts";
 import { ROUTES } from "../../src/api/consul/routes/index.ts";
 import { RouteTable } from "../../src/api/consul/table.ts";
-import { jsonIn } from "../../src/api/docker/body.ts";
-import { targetOf } from "../../src/api/docker/target.ts";
+import { parseJsonBody } from "../../src/api/docker/body.ts";
+import { parseEngineTarget } from "../../src/api/docker/target.ts";
 import { encodeDockerFrame, FrameReader, stripFrameHeaders } from "../../src/lib/docker-client/index.ts";
 import { KvorumError } from "../../src/lib/util/errors.ts";
 import { decodeCheckDefinition, decodeServiceDefinition, encodeCheckDefinition, encodeServiceDefinition } from "../../src/model/index.ts";
 import { readBody } from "../../src/orchestrator/control/shapes/go-schema.ts";
 import { serviceSpec } from "../../src/orchestrator/control/shapes/service.ts";
 import type { FuzzTarget } from "./fuzz.ts";
-import { same, unlessRefused } from "./refusals.ts";
+import { assertSame, tryParse } from "./assertions.ts";
 
 const table = new RouteTable(ROUTES);
 
-/** What stands in the line of a request, and the whole of a plain one. */
+/** HTTP request targets, and complete requests on the fast path. */
 const targets: FuzzTarget = {
   name: "http-target",
   samples: [
@@ -26,15 +26,15 @@ const targets: FuzzTarget = {
     "GET /v1/health/service/web?passing;tag=a&filter=x+%3D%3D+1 HTTP/1.2\r\nHost: a\r\n\r\n",
   ],
   check(input) {
-    const plain = readPlain(input, undefined);
+    const plain = parsePlainRequest(input, undefined);
     if (plain !== undefined) {
       const { bodyBytes, block } = plain.headers;
       assert.equal(plain.body.length, bodyBytes);
       assert.ok(input.length > block.length + bodyBytes);
       assert.match(plain.target, /^\/v1\/[!-~]*$/);
-      same(readPlain(withPlainLine(input), plain.headers)?.target, plain.target, "node:http would be asked for something else");
+      assertSame(parsePlainRequest(normalizeRequestLine(input), plain.headers)?.target, plain.target, "node:http would see a different request target");
     }
-    const resolved = resolve(plain?.target ?? input.toString("latin1").split(" ")[1] ?? "", table);
+    const resolved = resolveRequestTarget(plain?.target ?? input.toString("latin1").split(" ")[1] ?? "", table);
     if (resolved.kind === "endpoint") Query.parse(resolved.rawQuery);
   },
 };
@@ -46,10 +46,10 @@ const bodies: FuzzTarget = {
     '{"name":"db","checks":[{"ttl":"30s","status":"passing"},{"args":["true"],"interval":"1m"}],"enable_tag_override":true,"connect":{"native":true}}',
   ],
   check(input) {
-    const read = unlessRefused(() => decodeBody(input, decodeServiceDefinition, ""), KvorumError);
+    const read = tryParse(() => decodeBody(input, decodeServiceDefinition, ""), KvorumError);
     if (read === undefined) return;
-    same(decodeServiceDefinition(encodeServiceDefinition(read)), { ...read, checks: [] }, "another service when it is written and read again");
-    for (const check of read.checks) same(decodeCheckDefinition(encodeCheckDefinition(check)), check, "another check when it is written and read again");
+    assertSame(decodeServiceDefinition(encodeServiceDefinition(read)), { ...read, checks: [] }, "the service changed in an encode/decode round trip");
+    for (const check of read.checks) assertSame(decodeCheckDefinition(encodeCheckDefinition(check)), check, "the check changed in an encode/decode round trip");
   },
 };
 
@@ -74,27 +74,27 @@ const engine: FuzzTarget = {
     "/v1.41/services/create?a=b",
   ],
   check(input) {
-    targetOf(input.toString("latin1"));
-    const body = unlessRefused(() => jsonIn(input), KvorumError);
+    parseEngineTarget(input.toString("latin1"));
+    const body = tryParse(() => parseJsonBody(input), KvorumError);
     if (body === undefined) return;
-    const read = unlessRefused(() => readBody(serviceSpec, body), Error);
+    const read = tryParse(() => readBody(serviceSpec, body), Error);
     if (read === undefined) return;
     const again = readBody(serviceSpec, JSON.parse(JSON.stringify(read.value)));
-    same(JSON.parse(JSON.stringify(again.value)), JSON.parse(JSON.stringify(read.value)), "another service when it is written and read again");
+    assertSame(JSON.parse(JSON.stringify(again.value)), JSON.parse(JSON.stringify(read.value)), "the service changed in an encode/decode round trip");
   },
 };
 
-/** Output of containers, as the engine sends it. */
+/** Container output in Docker's multiplexed stream format. */
 const frames: FuzzTarget = {
   name: "engine-output",
   samples: [Buffer.concat([encodeDockerFrame(1, Buffer.from("out\n")), encodeDockerFrame(2, Buffer.from("err"))]), encodeDockerFrame(1, Buffer.alloc(0))],
   check(input) {
     stripFrameHeaders(input);
-    const read = (...pieces: readonly Buffer[]): unknown => {
+    const read = (...chunks: readonly Buffer[]): unknown => {
       const reader = new FrameReader();
-      return unlessRefused(() => pieces.flatMap((piece) => reader.take(piece)), KvorumError);
+      return tryParse(() => chunks.flatMap((chunk) => reader.take(chunk)), KvorumError);
     };
-    same(read(input.subarray(0, 5), input.subarray(5)), read(input), "it depends on where the stream is cut");
+    assertSame(read(input.subarray(0, 5), input.subarray(5)), read(input), "the result depends on where the stream is split");
   },
 };
 

@@ -3,5 +3,5 @@ import { MESSAGES } from "./messages.ts";
 import { REQUESTS } from "./requests.ts";
 import { TEXTS } from "./texts.ts";
 
-/** Every parser of our own that gets something from outside. */
+/** All of Kvorum's own parsers that handle external input. */
 export const TARGETS: readonly FuzzTarget[] = [...REQUESTS, ...TEXTS, ...MESSAGES];

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { readDocument } from "../../src/cli/docker/compose/document.ts";
-import { overlaid } from "../../src/cli/docker/compose/merge.ts";
+import { mergeComposeValues } from "../../src/cli/docker/compose/merge.ts";
 import { composeFile } from "../../src/cli/docker/compose/schema.ts";
 import { parseHcl } from "../../src/lib/hcl/index.ts";
 import { BadRequestError, KvorumError } from "../../src/lib/util/errors.ts";
@@ -10,27 +10,30 @@ import { parseRules } from "../../src/model/acl/index.ts";
 import { checkedInstanceRow, compileFilter, FilterError, nodeRow } from "../../src/model/filter/index.ts";
 import { CHECKED, NODES } from "../unit/model/filter/rows.ts";
 import type { FuzzTarget } from "./fuzz.ts";
-import { same, unlessRefused } from "./refusals.ts";
+import { assertSame, tryParse } from "./assertions.ts";
 
-/** The same as JavaScript's own parser, but for whole numbers beyond 2^53, halves of characters and what nests very deeply. */
+/**
+ * Must agree with `JSON.parse`, except for integers above 2^53, lone surrogates and very deep
+ * nesting.
+ */
 const json: FuzzTarget = {
   name: "json",
   samples: ['{"a":[1,-2.5e3,true,null,"x\\u00e9\\n\\ud83d\\ude00"],"b":{"c":18446744073709551615}}', "[[],{}, 0 ]", '"text"', "-0.1"],
   check(input) {
     const text = input.toString("utf8");
-    const own = unlessRefused(() => ({ value: parseWholeJson(text) }), JsonSyntaxError);
-    const theirs = unlessRefused(() => ({ value: JSON.parse(text) as unknown }), SyntaxError);
+    const own = tryParse(() => ({ value: parseWholeJson(text) }), JsonSyntaxError);
+    const theirs = tryParse(() => ({ value: JSON.parse(text) as unknown }), SyntaxError);
     if (own === undefined) {
-      assert.ok(theirs === undefined || isDeep(text) || isTooLarge(text), "it refuses what JSON.parse takes");
+      assert.ok(theirs === undefined || isDeep(text) || isTooLarge(text), "rejected input that JSON.parse accepts");
       return;
     }
-    assert.ok(theirs !== undefined, "it takes what JSON.parse refuses");
-    same(rounded(own.value), wellFormed(theirs.value), "another value than JSON.parse");
-    same(writeJson(parseWholeJson(writeJson(own.value))), writeJson(own.value), "another value when it is written and read again");
+    assert.ok(theirs !== undefined, "accepted input that JSON.parse rejects");
+    assertSame(rounded(own.value), wellFormed(theirs.value), "the value differs from that of JSON.parse");
+    assertSame(writeJson(parseWholeJson(writeJson(own.value))), writeJson(own.value), "the value changed in a write/parse round trip");
   },
 };
 
-/** Whether a number in it is none in 64 bits. */
+/** Reports whether the JSON contains a number that overflows a 64-bit float. */
 function isTooLarge(text: string): boolean {
   let found = false;
   JSON.parse(text, (_, value: unknown) => {
@@ -43,7 +46,7 @@ function isDeep(text: string): boolean {
   return text.replace(/[^[{]/g, "").length > 500;
 }
 
-/** Halves of characters are none to Go, and neither to us. */
+/** Replaces lone surrogates with U+FFFD, as Go and Kvorum's parser do. */
 function wellFormed(value: unknown): unknown {
   if (typeof value === "string") return value.replace(/\p{Surrogate}/gu, "\ufffd");
   if (Array.isArray(value)) return value.map(wellFormed);
@@ -71,7 +74,7 @@ const hcl: FuzzTarget = {
   name: "hcl",
   samples: [HCL, 'a = 0x1F\nb = 1.5e3 /* c */ // d\n"e f" = { "g" = 010 }', '{"a": {"b": [1, "x"]}}'],
   check(input) {
-    const value = unlessRefused(() => parseHcl(input.toString("utf8")), KvorumError);
+    const value = tryParse(() => parseHcl(input.toString("utf8")), KvorumError);
     if (value !== undefined) writeJson(value);
   },
 };
@@ -82,7 +85,7 @@ const rules: FuzzTarget = {
     'key_prefix "a/" { policy = "write" } node "n" { policy = "read" } operator = "read"',
     '{"service_prefix": {"": {"policy": "write", "intentions": "read"}}, "acl": "write"}',
   ],
-  check: (input) => void unlessRefused(() => parseRules(input.toString("utf8")), KvorumError),
+  check: (input) => void tryParse(() => parseRules(input.toString("utf8")), KvorumError),
 };
 
 const filters: FuzzTarget = {
@@ -94,8 +97,8 @@ const filters: FuzzTarget = {
   ],
   check(input) {
     const text = input.toString("utf8");
-    const node = unlessRefused(() => compileFilter(text, nodeRow), FilterError);
-    const instance = unlessRefused(() => compileFilter(text, checkedInstanceRow), FilterError);
+    const node = tryParse(() => compileFilter(text, nodeRow), FilterError);
+    const instance = tryParse(() => compileFilter(text, checkedInstanceRow), FilterError);
     for (const row of NODES) assert.equal(typeof (node?.(row) ?? true), "boolean");
     for (const row of CHECKED) assert.equal(typeof (instance?.(row) ?? true), "boolean");
   },
@@ -120,8 +123,8 @@ const compose: FuzzTarget = {
   name: "compose",
   samples: [COMPOSE, '{"services": {"a": {"image": "x", "command": "sh -c \\"a b\\""}}}'],
   check(input) {
-    const read = unlessRefused(() => composeFile(readDocument("file", input.toString("utf8"), { TAG: "2" })), BadRequestError);
-    if (read !== undefined) unlessRefused(() => overlaid(read, read), BadRequestError);
+    const read = tryParse(() => composeFile(readDocument("file", input.toString("utf8"), { TAG: "2" })), BadRequestError);
+    if (read !== undefined) tryParse(() => mergeComposeValues(read, read), BadRequestError);
   },
 };
 

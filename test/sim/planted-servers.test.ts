@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { StateMachine } from "../../src/cluster/raft/index.ts";
-import type { Soon } from "../../src/lib/util/later.ts";
-import type { Backend, MethodName, RequestOf, ResponseOf } from "../../src/model/index.ts";
+import type { MaybeAsync } from "../../src/lib/util/later.ts";
+import type { Backend, MethodName, MethodRequest, MethodResponse } from "../../src/model/index.ts";
 import { firstFailure } from "./first-failure.ts";
 import type { ServerPlants } from "./server/server-place.ts";
 import { ServerWorld } from "./server/server-world.ts";
@@ -19,11 +19,11 @@ interface Planted {
 const MAX_SEEDS = 20;
 
 /** A backend that answers some calls in its own way. */
-function lyingBackend(backend: Backend, lie: (method: MethodName, request: unknown) => Soon<unknown> | undefined): Backend {
+function lyingBackend(backend: Backend, lie: (method: MethodName, request: unknown) => MaybeAsync<unknown> | undefined): Backend {
   return {
-    call: async <M extends MethodName>(method: M, request: RequestOf<M>, onCancel?: (cancel: () => void) => void): Promise<ResponseOf<M>> => {
+    call: async <M extends MethodName>(method: M, request: MethodRequest<M>, onCancel?: (cancel: () => void) => void): Promise<MethodResponse<M>> => {
       const lied = lie(method, request);
-      return lied === undefined ? backend.call(method, request, onCancel) : ((await lied) as ResponseOf<M>);
+      return lied === undefined ? backend.call(method, request, onCancel) : ((await lied) as MethodResponse<M>);
     },
     saveSnapshot: (request) => backend.saveSnapshot(request),
     restoreSnapshot: (request) => backend.restoreSnapshot(request),
@@ -77,7 +77,7 @@ const PLANTED: readonly Planted[] = [
     caughtBy: /sessions/,
     plant: {
       backend: (backend) =>
-        lyingBackend(backend, (method, request) => (method === "Session.Renew" ? answerAsGet(backend, request as RequestOf<"Session.Renew">) : undefined)),
+        lyingBackend(backend, (method, request) => (method === "Session.Renew" ? answerAsGet(backend, request as MethodRequest<"Session.Renew">) : undefined)),
     },
   },
   {
@@ -98,7 +98,7 @@ const PLANTED: readonly Planted[] = [
       backend: (backend) =>
         lyingBackend(backend, (method, request) => {
           if (method !== "KV.Get") return undefined;
-          const { options, ...rest } = request as RequestOf<"KV.Get">;
+          const { options, ...rest } = request as MethodRequest<"KV.Get">;
           return options.consistency === "default" ? backend.call("KV.Get", { ...rest, options: { ...options, consistency: "stale" } }) : undefined;
         }),
     },
@@ -110,7 +110,7 @@ const PLANTED: readonly Planted[] = [
       backend: (backend) =>
         lyingBackend(backend, (method, request) => {
           if (method !== "Txn.Apply") return undefined;
-          const { ops, options } = request as RequestOf<"Txn.Apply">;
+          const { ops, options } = request as MethodRequest<"Txn.Apply">;
           return inTurn(
             backend,
             ops.map((op) => ({ ops: [op], options })),
@@ -150,7 +150,7 @@ const PLANTED: readonly Planted[] = [
       backend: (backend) =>
         lyingBackend(backend, (method, request) => {
           if (method !== "Swarm.Request") return undefined;
-          return (request as RequestOf<"Swarm.Request">).request.method === "DELETE" ? Promise.resolve({ status: 200, body: undefined }) : undefined;
+          return (request as MethodRequest<"Swarm.Request">).request.method === "DELETE" ? Promise.resolve({ status: 200, body: undefined }) : undefined;
         }),
     },
   },
@@ -181,12 +181,12 @@ describe("a bug planted in whole servers", () => {
   }
 });
 
-async function answerAsGet(backend: Backend, { id, options }: RequestOf<"Session.Renew">): Promise<ResponseOf<"Session.Renew">> {
+async function answerAsGet(backend: Backend, { id, options }: MethodRequest<"Session.Renew">): Promise<MethodResponse<"Session.Renew">> {
   const reading = { ...options, consistency: "default", maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
   return (await backend.call("Session.Get", { id, options: reading })).value;
 }
 
-async function inTurn(backend: Backend, requests: readonly RequestOf<"Txn.Apply">[]): Promise<ResponseOf<"Txn.Apply">> {
+async function inTurn(backend: Backend, requests: readonly MethodRequest<"Txn.Apply">[]): Promise<MethodResponse<"Txn.Apply">> {
   for (const request of requests) await backend.call("Txn.Apply", request);
   return { results: [], errors: [] };
 }

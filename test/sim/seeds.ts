@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { messageOf } from "../../src/lib/util/errors.ts";
+import { getErrorMessage } from "../../src/lib/util/errors.ts";
 import { replayCommand, runSeed, type SeedRun, serversFor, type WorldKind } from "./run-seed.ts";
 
 /** Short storms, many of them: what one seed does not meet, the next does. */
@@ -33,6 +33,6 @@ async function runOrTell(run: SeedRun): Promise<void> {
   try {
     await runSeed(run);
   } catch (error) {
-    assert.fail(`seed ${run.seed}: ${messageOf(error)}\nTo see it again: ${replayCommand(run)}`);
+    assert.fail(`seed ${run.seed}: ${getErrorMessage(error)}\nTo see it again: ${replayCommand(run)}`);
   }
 }

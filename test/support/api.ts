@@ -2,25 +2,27 @@ import assert from "node:assert/strict";
 import { Agent, request } from "node:http";
 import { sleep } from "./until.ts";
 
-/** An election on a slow machine is over by then. */
-const BETWEEN_LEADERS_MS = 30_000;
-const ASK_AGAIN_MS = 100;
+/** Long enough for a leader election on a slow machine. */
+const ELECTION_TIMEOUT_MS = 30_000;
+const RETRY_DELAY_MS = 100;
 
-export interface Answer {
+export interface ApiResponse {
   readonly status: number;
   readonly headers: Readonly<Record<string, string | string[] | undefined>>;
   readonly body: Buffer;
 }
 
-export interface AskOptions {
+export interface ApiRequestOptions {
   readonly body?: string | Uint8Array;
   readonly headers?: Readonly<Record<string, string>>;
-  /** The whole exchange must be done in this time; 10 s when not given. */
+  /** Timeout for the whole request. Defaults to 10 s. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
 }
 
-/** Asks one server over HTTP. Fails on no answer; any status is an answer. */
+/**
+ * HTTP client for one server. Requests reject only if there is no response, not on an error status.
+ */
 export class Api {
   /** ACL token that is sent with every request; empty for none. */
   token = "";
@@ -33,67 +35,73 @@ export class Api {
     this.#port = port;
   }
 
-  ask(method: string, path: string, options: AskOptions = {}): Promise<Answer> {
+  request(method: string, path: string, options: ApiRequestOptions = {}): Promise<ApiResponse> {
     return new Promise((resolve, reject) => {
       const body = options.body === undefined ? undefined : Buffer.from(options.body);
       const token = this.token === "" ? {} : { "X-Consul-Token": this.token };
       const headers = { ...token, ...options.headers, ...(body === undefined ? {} : { "content-length": String(body.length) }) };
       const signal = options.signal === undefined ? {} : { signal: options.signal };
-      const asked = request({ host: this.#host, port: this.#port, method, path, headers, agent: this.#agent, ...signal }, (answer) => {
+      const outgoing = request({ host: this.#host, port: this.#port, method, path, headers, agent: this.#agent, ...signal }, (response) => {
         const chunks: Buffer[] = [];
-        answer.on("data", (chunk: Buffer) => chunks.push(chunk));
-        answer.on("error", fail);
-        answer.on("end", () => {
+        response.on("data", (chunk: Buffer) => chunks.push(chunk));
+        response.on("error", fail);
+        response.on("end", () => {
           clearTimeout(timer);
-          resolve({ status: answer.statusCode ?? 0, headers: answer.headers, body: Buffer.concat(chunks) });
+          resolve({ status: response.statusCode ?? 0, headers: response.headers, body: Buffer.concat(chunks) });
         });
       });
-      const timer = setTimeout(() => asked.destroy(new Error(`No answer to ${method} ${path} in time`)), options.timeoutMs ?? 10_000);
+      const timer = setTimeout(() => outgoing.destroy(new Error(`${method} ${path} timed out`)), options.timeoutMs ?? 10_000);
       function fail(error: Error): void {
         clearTimeout(timer);
         reject(error);
       }
-      asked.on("error", fail);
-      asked.end(body);
+      outgoing.on("error", fail);
+      outgoing.end(body);
     });
   }
 
   /**
-   * Asks, and asks again while the answer is 500: while one leader goes and the next one comes, any server may say so. For what may be done
-   * twice only; a test of what is said between two leaders uses `ask`.
+   * Sends a request and retries on status 500, which any server may return during a leader change.
+   * Use it only for idempotent requests. To test responses during an election, use `request`.
    */
-  async askLeader(method: string, path: string, options: AskOptions = {}): Promise<Answer> {
-    for (const deadline = performance.now() + BETWEEN_LEADERS_MS; ; ) {
-      const answer = await this.ask(method, path, options);
-      if (answer.status !== 500 || performance.now() > deadline) return answer;
-      await sleep(ASK_AGAIN_MS);
+  async requestWithRetry(method: string, path: string, options: ApiRequestOptions = {}): Promise<ApiResponse> {
+    for (const deadline = performance.now() + ELECTION_TIMEOUT_MS; ; ) {
+      const response = await this.request(method, path, options);
+      if (response.status !== 500 || performance.now() > deadline) return response;
+      await sleep(RETRY_DELAY_MS);
     }
   }
 
-  /** Asks for JSON and fails on any status but 200; reads are asked again between two leaders. */
-  async json(method: string, path: string, options: AskOptions = {}): Promise<unknown> {
-    const answer = await (method === "GET" ? this.askLeader(method, path, options) : this.ask(method, path, options));
-    assert.equal(answer.status, 200, `${method} ${path}: ${answer.body.toString()}`);
-    return JSON.parse(answer.body.toString());
+  /** Requests JSON and asserts status 200. GET requests are retried during a leader change. */
+  async json(method: string, path: string, options: ApiRequestOptions = {}): Promise<unknown> {
+    const response = await (method === "GET" ? this.requestWithRetry(method, path, options) : this.request(method, path, options));
+    assert.equal(response.status, 200, `${method} ${path}: ${response.body.toString()}`);
+    return JSON.parse(response.body.toString());
   }
 
-  /** Writes a key; asked again between two leaders unless it is conditional (`cas`, `acquire`, `release`), where that may change the answer. */
+  /**
+   * Writes a key, retrying during a leader change. Conditional writes (`cas`, `acquire`, `release`)
+   * are not retried, because a retry could change their result.
+   */
   async put(key: string, value: string | Uint8Array, query = ""): Promise<boolean> {
-    const asked = ["PUT", `/v1/kv/${key}${query}`, { body: value }] as const;
-    const answer = await (/[?&](cas|acquire|release)=/.test(query) ? this.ask(...asked) : this.askLeader(...asked));
-    assert.equal(answer.status, 200, answer.body.toString());
-    return answer.body.toString().trim() === "true";
+    const outgoing = ["PUT", `/v1/kv/${key}${query}`, { body: value }] as const;
+    const response = await (/[?&](cas|acquire|release)=/.test(query) ? this.request(...outgoing) : this.requestWithRetry(...outgoing));
+    assert.equal(response.status, 200, response.body.toString());
+    return response.body.toString().trim() === "true";
   }
 
-  /** The value as text; `undefined` when there is no such key. */
+  /** Returns a key's value as text, or `undefined` if the key does not exist. */
   async get(key: string, query = "consistent"): Promise<string | undefined> {
-    const answer = await this.askLeader("GET", `/v1/kv/${key}?raw&${query}`);
-    if (answer.status === 404) return undefined;
-    assert.equal(answer.status, 200, answer.body.toString());
-    return answer.body.toString();
+    const response = await this.requestWithRetry("GET", `/v1/kv/${key}?raw&${query}`);
+    if (response.status === 404) return undefined;
+    assert.equal(response.status, 200, response.body.toString());
+    return response.body.toString();
   }
 
-  /** `ip:port` of the leader's server port as this server knows it; empty when it knows of none. */
+  /**
+   * Returns the leader's RPC address (`ip:port`) according to this server, or an empty string if it
+   * knows of no leader.
+   */
   async leader(): Promise<string> {
     const text = await this.json("GET", "/v1/status/leader", { timeoutMs: 2_000 });
     assert(typeof text === "string");

@@ -1,22 +1,22 @@
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { freeLoopback } from "./addresses.ts";
-import { removeFolder, scratchFolder } from "./processes.ts";
-import { familyOf, PROGRAM } from "./programs.ts";
+import { removeDirectory, createTempDirectory } from "./processes.ts";
+import { getProgramFamily, PROGRAM } from "./programs.ts";
 import { ServerProcess } from "./server-process.ts";
 import { until } from "./until.ts";
 
 export interface ClusterOptions {
   readonly servers: number;
   readonly program?: string;
-  /** Names are this and a number; `s1`, `s2` and so on when not given. */
+  /** Prefix of the server names. Defaults to `s`, giving `s1`, `s2` and so on. */
   readonly prefix?: string;
   readonly config?: Readonly<Record<string, unknown>>;
-  /** Addresses and network namespaces, one a server; loopback addresses when not given. */
+  /** Address and network namespace of each server. Defaults to loopback addresses. */
   readonly places?: readonly { readonly address: string; readonly namespace: string | undefined }[];
-  /** Below which the servers' folders are made; a scratch folder when not given. */
+  /** Parent of the servers' directories. Defaults to a temporary directory. */
   readonly folder?: string;
-  /** Folders of single servers that are to be elsewhere; they are removed at the end. */
+  /** Directory overrides for individual servers. They are removed on disposal. */
   readonly disks?: readonly (string | undefined)[];
 }
 
@@ -24,18 +24,18 @@ export interface ClusterOptions {
 export class Cluster implements AsyncDisposable {
   readonly servers: readonly ServerProcess[];
   readonly #program: string;
-  readonly #ownedFolders: readonly string[];
+  readonly #ownedDirectories: readonly string[];
 
-  private constructor(servers: readonly ServerProcess[], program: string, ownedFolders: readonly string[]) {
+  private constructor(servers: readonly ServerProcess[], program: string, ownedDirectories: readonly string[]) {
     this.servers = servers;
     this.#program = program;
-    this.#ownedFolders = ownedFolders;
+    this.#ownedDirectories = ownedDirectories;
   }
 
-  /** Makes the servers without starting any. */
+  /** Creates the servers without starting them. */
   static async plan(options: ClusterOptions): Promise<Cluster> {
     const program = options.program ?? PROGRAM;
-    const folder = options.folder ?? scratchFolder("cluster");
+    const folder = options.folder ?? createTempDirectory("cluster");
     mkdirSync(folder, { recursive: true });
     const loopback = options.places === undefined ? await freeLoopback() : "";
     const prefix = options.prefix ?? "s";
@@ -50,7 +50,9 @@ export class Cluster implements AsyncDisposable {
     return new Cluster(servers, program, owned);
   }
 
-  /** Makes and starts the servers, which form a cluster by themselves; resolves when all of them vote and the first write is done. */
+  /**
+   * Creates and starts the servers. Resolves once all are voters and the first write has succeeded.
+   */
   static async form(options: ClusterOptions): Promise<Cluster> {
     const cluster = await Cluster.plan(options);
     try {
@@ -68,22 +70,23 @@ export class Cluster implements AsyncDisposable {
     if (first === undefined) throw new Error("A cluster has at least one server");
     const flags = [`-bootstrap-expect=${this.servers.length}`, ...this.servers.map(({ address }) => `-retry-join=${address}`)];
     first.start(flags);
-    if (familyOf(this.#program) === "consul") await first.answers(); // who finds itself alone there tries again only half a minute later
+    // a Consul server that finds no peer waits 30 s before it retries
+    if (getProgramFamily(this.#program) === "consul") await first.waitForHttp();
     for (const server of others) server.start(flags);
-    await this.allVote();
+    await this.waitForVoters();
     const leader = await this.leader();
     await until("the first write", () => leader.api.put("formed", "yes"));
   }
 
   /** Resolves when every running server knows of one leader and all are voters. */
-  async allVote(timeoutMs = 60_000): Promise<void> {
+  async waitForVoters(timeoutMs = 60_000): Promise<void> {
     const leader = await this.leader(timeoutMs);
-    await until("all servers vote", async () => (await voters(leader)).length === this.servers.length, timeoutMs);
+    await until("all servers are voters", async () => (await getVoterIds(leader)).length === this.servers.length, timeoutMs);
     for (const server of this.servers)
       if (server.running) await until(`${server.name} knows the leader`, async () => (await server.api.leader()) !== "", timeoutMs);
   }
 
-  /** Takes a server of this cluster in again that came back with nothing. */
+  /** Adds a server back to the cluster after it has lost its data. */
   async add(server: ServerProcess): Promise<void> {
     await addVoter(await this.leader(), server);
   }
@@ -92,7 +95,9 @@ export class Cluster implements AsyncDisposable {
     return this.servers.filter((server) => server.running);
   }
 
-  /** The leader as a majority of the running servers knows it, once it takes itself for it too. */
+  /**
+   * Waits for a leader that both a majority of the running servers and the leader itself report.
+   */
   leader(timeoutMs = 60_000): Promise<ServerProcess> {
     return this.#leaderAmong(this.running, timeoutMs);
   }
@@ -102,13 +107,13 @@ export class Cluster implements AsyncDisposable {
     return this.running.filter((server) => server !== leader);
   }
 
-  #leaderAmong(asked: readonly ServerProcess[], timeoutMs = 60_000): Promise<ServerProcess> {
+  #leaderAmong(queried: readonly ServerProcess[], timeoutMs = 60_000): Promise<ServerProcess> {
     return until(
-      "a leader that a majority knows",
+      "a majority agrees on a leader",
       async () => {
-        const words = await Promise.all(asked.map((server) => server.api.leader().catch(() => "")));
-        const named = this.servers.find((server) => server.running && words.filter((word) => word === server.serverAddress).length * 2 > asked.length);
-        return named !== undefined && words[asked.indexOf(named)] === named.serverAddress ? named : undefined;
+        const leaders = await Promise.all(queried.map((server) => server.api.leader().catch(() => "")));
+        const named = this.servers.find((server) => server.running && leaders.filter((address) => address === server.serverAddress).length * 2 > queried.length);
+        return named !== undefined && leaders[queried.indexOf(named)] === named.serverAddress ? named : undefined;
       },
       timeoutMs,
     );
@@ -117,30 +122,33 @@ export class Cluster implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     for (const server of this.servers) if (server.running) server.thaw();
     await Promise.all(this.servers.map((server) => server.kill()));
-    for (const folder of this.#ownedFolders) removeFolder(folder);
+    for (const folder of this.#ownedDirectories) removeDirectory(folder);
   }
 }
 
-/** Ids of the voters, as `server` has the configuration. */
-export async function voters(server: ServerProcess): Promise<readonly string[]> {
-  const answer = (await server.api.json("GET", "/v1/operator/raft/configuration")) as {
+/** Returns the IDs of the voters in the Raft configuration of `server`. */
+export async function getVoterIds(server: ServerProcess): Promise<readonly string[]> {
+  const response = (await server.api.json("GET", "/v1/operator/raft/configuration")) as {
     readonly Servers: readonly { readonly ID: string; readonly Voter: boolean }[];
   };
-  return answer.Servers.filter((one) => one.Voter).map((one) => one.ID);
+  return response.Servers.filter((one) => one.Voter).map((one) => one.ID);
 }
 
-/** Has `by` take `joining`, a server that runs with an empty log, into the cluster; it votes later, when it has caught up. */
+/**
+ * Adds `joining`, a running server with an empty log, to the cluster through `by`. It becomes a
+ * voter after catching up.
+ */
 async function addServer(by: ServerProcess, joining: ServerProcess): Promise<void> {
-  await until(`${joining.name} is taken into the cluster`, async () => {
-    const answer = await by.api.ask("PUT", `/v1/operator/kvorum/server?address=${joining.serverAddress}`);
-    if (answer.status !== 200) throw new Error(`${answer.status} ${answer.body.toString()}`);
+  await until(`${joining.name} is added to the cluster`, async () => {
+    const response = await by.api.request("PUT", `/v1/operator/kvorum/server?address=${joining.serverAddress}`);
+    if (response.status !== 200) throw new Error(`${response.status} ${response.body.toString()}`);
     return true;
   });
 }
 
-/** Takes a server in, and resolves when it votes. */
+/** Adds a server to the cluster and waits until it is a voter. */
 export async function addVoter(by: ServerProcess, joining: ServerProcess): Promise<void> {
-  const before = (await voters(by)).length;
+  const before = (await getVoterIds(by)).length;
   await addServer(by, joining);
-  await until(`${joining.name} votes`, async () => (await voters(by)).length > before, 60_000);
+  await until(`${joining.name} is a voter`, async () => (await getVoterIds(by)).length > before, 60_000);
 }

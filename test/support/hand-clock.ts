@@ -5,9 +5,12 @@ interface Timer {
   readonly run: () => void;
 }
 
-/** A clock that the test turns, with any number of timers; those of one time run in the order in which they were set. */
-export class HandClock implements Clock {
-  /** How many were set so far. */
+/**
+ * A clock that the test advances manually. Timers with the same deadline run in the order in which
+ * they were set.
+ */
+export class ManualClock implements Clock {
+  /** Total number of timers created. */
   timers = 0;
   readonly #timers = new Set<Timer>();
   #now = 0;
@@ -27,7 +30,7 @@ export class HandClock implements Clock {
     this.#timers.add(timer);
     return { [Symbol.dispose]: () => void this.#timers.delete(timer) };
   }
-  turn(to: number): void {
+  advanceTo(to: number): void {
     for (let next = this.#next(to); next !== undefined; next = this.#next(to)) {
       this.#timers.delete(next);
       this.#now = Math.max(this.#now, next.at);

@@ -4,7 +4,7 @@ import { it } from "node:test";
 import { fileURLToPath } from "node:url";
 import type { Clock } from "../../src/lib/platform/index.ts";
 import { cannotRun } from "./missing.ts";
-import { missingForNetworks } from "./network.ts";
+import { findMissingNetworkRequirement } from "./network.ts";
 
 const INSIDE = "KVORUM_TEST_IN_NAMESPACE";
 const PREPARE = 'mount --make-rprivate / && mount -t tmpfs tmpfs /run && ip link set lo up && exec "$@"';
@@ -16,7 +16,7 @@ const PREPARE = 'mount --make-rprivate / && mount -t tmpfs tmpfs /run && ip link
 export function inNamespace(title: string, { file, tools }: { readonly file: string; readonly tools: readonly string[] }, define: () => void): void {
   if (process.env[INSIDE] !== undefined) return define();
   it(title, { timeout: 300_000 }, (t) => {
-    const missing = missingForNetworks() ?? tools.find((tool) => spawnSync("sh", ["-c", `command -v ${tool}`]).status !== 0);
+    const missing = findMissingNetworkRequirement() ?? tools.find((tool) => spawnSync("sh", ["-c", `command -v ${tool}`]).status !== 0);
     if (missing !== undefined) return cannotRun(t, missing);
     const path = fileURLToPath(file);
     const node = [process.execPath, ...(path.endsWith(".ts") ? ["--import", "tsx"] : []), path];

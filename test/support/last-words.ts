@@ -1,29 +1,35 @@
 import { afterEach } from "node:test";
 
-interface Speaker {
+interface LogSource {
   readonly name: string;
   tail(): string;
-  /** What it had said when its log went away; it is told once, to the test that was running then. */
+  /**
+   * The log tail captured before the log was deleted. It is printed only if the test running at
+   * that time fails.
+   */
   last: string | undefined;
 }
 
-const speakers = new Map<string, Speaker>();
+const logSources = new Map<string, LogSource>();
 
-/** From now on a test that fails prints the end of this program's log. `key` is its own among all that run. */
-export function heed(key: string, name: string, tail: () => string): void {
-  speakers.set(key, { name, tail, last: undefined });
+/**
+ * Registers a program's log, whose tail is printed when a test fails. `key` must be unique among
+ * running programs.
+ */
+export function printLogOnFailure(key: string, name: string, tail: () => string): void {
+  logSources.set(key, { name, tail, last: undefined });
 }
 
-/** To be called before a log goes away: its end is kept until the running test is over. */
-export function keepLastWords(key: string): void {
-  const speaker = speakers.get(key);
-  if (speaker !== undefined) speaker.last = speaker.tail();
+/** Captures the tail of a log until the current test ends. Call it before the log is deleted. */
+export function captureLogTail(key: string): void {
+  const source = logSources.get(key);
+  if (source !== undefined) source.last = source.tail();
 }
 
-// A benchmark uses these programs too, and a hook would make a test run of it.
+// Benchmarks import this module too, and registering a hook would start the test runner there.
 if (process.env["NODE_TEST_CONTEXT"] !== undefined) {
   afterEach((t) => {
-    if ("passed" in t && !t.passed) for (const { name, tail, last } of speakers.values()) console.error(`--- log of ${name}\n${last ?? tail()}`);
-    for (const [key, { last }] of speakers) if (last !== undefined) speakers.delete(key);
+    if ("passed" in t && !t.passed) for (const { name, tail, last } of logSources.values()) console.error(`--- log of ${name}\n${last ?? tail()}`);
+    for (const [key, { last }] of logSources) if (last !== undefined) logSources.delete(key);
   });
 }

@@ -7,8 +7,11 @@ after(() => {
   for (const server of open) server.close();
 });
 
-/** Lets a server of the test's own listen on a free port of 127.0.0.1 until the file's tests are over; gives `address:port`. */
-export async function listening(server: Server): Promise<string> {
+/**
+ * Starts a server on a free port of 127.0.0.1 and returns `address:port`. The server is closed
+ * after the file's tests.
+ */
+export async function listenOnFreePort(server: Server): Promise<string> {
   open.push(server);
   server.listen(0, "127.0.0.1");
   await once(server, "listening");

@@ -2,8 +2,10 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { existsSync } from "node:fs";
 import { networkInterfaces } from "node:os";
 
-/** What is missing on this machine for networks of namespaces; `undefined` when nothing is. */
-export function missingForNetworks(): string | undefined {
+/**
+ * Returns the missing requirement for tests with network namespaces, or `undefined` if all are met.
+ */
+export function findMissingNetworkRequirement(): string | undefined {
   if (process.getuid?.() !== 0) return "root, for network namespaces";
   for (const [path, name] of [
     ["/sbin/ip", "iproute2"],
@@ -11,17 +13,17 @@ export function missingForNetworks(): string | undefined {
   ] as const) {
     if (!existsSync(path) && !existsSync(`/usr${path}`)) return `${name}, for network namespaces`;
   }
-  if (spawnSync("unshare", ["--net", "--mount", "true"]).status !== 0) return "the right to make network namespaces";
+  if (spawnSync("unshare", ["--net", "--mount", "true"]).status !== 0) return "permission to create network namespaces";
   return iptables() === undefined ? "iptables, for partitions" : undefined;
 }
 
 /**
- * Some hosts on one switch, each a network namespace with an address of its own, and this process beside them: everything it starts
- * outside the namespaces reaches all hosts from `outside`, also those that are cut off from each other.
+ * A virtual network of hosts on one switch. Each host is a network namespace with its own address.
+ * Processes outside the namespaces can reach every host, even during a partition.
  */
 export class Network implements Disposable {
   readonly hosts: readonly { readonly address: string; readonly namespace: string }[];
-  /** The address of whoever is not in a host. */
+  /** The source address of processes outside the hosts' namespaces. */
   readonly outside: string;
   readonly #tag: string;
 
@@ -30,7 +32,7 @@ export class Network implements Disposable {
     this.#tag = `kv${Math.floor(Math.random() * 0xffffff)
       .toString(16)
       .padStart(6, "0")}`;
-    // 198.18.0.0/15 is set aside for benchmarks of networks (RFC 2544), so nobody's real network is shadowed.
+    // 198.18.0.0/15 is reserved for benchmarking (RFC 2544), so it does not shadow a real network.
     const prefix = freePrefix();
     this.outside = `${prefix}.254`;
     this.hosts = Array.from({ length: hosts }, (_, at) => ({ address: `${prefix}.${at + 1}`, namespace: `${this.#tag}-h${at + 1}` }));
@@ -59,7 +61,7 @@ export class Network implements Disposable {
     });
   }
 
-  /** From now on nothing that `from` sends reaches `to`; the other way is open still. */
+  /** Drops all packets from host `from` to host `to`. The reverse direction stays open. */
   cutOneWay(from: number, to: number): void {
     this.#rule("-A", from, to);
   }
@@ -69,33 +71,34 @@ export class Network implements Disposable {
     run("ip", "-n", `${this.#tag}-sw`, "link", "set", `p${host + 1}`, state);
   }
 
-  /** From now on the two hosts do not hear each other. */
+  /** Drops all packets between two hosts. */
   cut(one: number, other: number): void {
     this.cutOneWay(one, other);
     this.cutOneWay(other, one);
   }
 
   /**
-   * From now on so large a share (0 to 1) of what hosts send each other is lost. Gives how: by `tc netem`, or where the kernel has none of that by a rule of
-   * iptables that drops at random.
+   * Drops a fraction (0 to 1) of the packets between hosts. Returns the mechanism used: `tc netem`,
+   * or a random-drop iptables rule if the kernel lacks netem.
    */
-  lose(share: number): "netem" | "iptables" {
-    const how = hasNetem() ? "netem" : "iptables";
+  setPacketLoss(fraction: number): "netem" | "iptables" {
+    const mechanism = hasNetem() ? "netem" : "iptables";
     for (const { namespace } of this.hosts) {
-      if (how === "netem") run("ip", "netns", "exec", namespace, "tc", "qdisc", "replace", "dev", "eth0", "root", "netem", "loss", `${share * 100}%`);
+      if (mechanism === "netem") run("ip", "netns", "exec", namespace, "tc", "qdisc", "replace", "dev", "eth0", "root", "netem", "loss", `${fraction * 100}%`);
       else {
-        const random = ["-m", "statistic", "--mode", "random", "--probability", String(share)];
+        const random = ["-m", "statistic", "--mode", "random", "--probability", String(fraction)];
         run("nsenter", `--net=/run/netns/${namespace}`, iptables() ?? "", "-w", "-A", "INPUT", "-i", "eth0", "!", "-s", this.outside, ...random, "-j", "DROP");
       }
     }
-    return how;
+    return mechanism;
   }
 
-  /** Everybody hears everybody again, and everything. */
+  /** Removes all partitions and packet loss. */
   heal(): void {
     for (const { namespace } of this.hosts) {
       run("nsenter", `--net=/run/netns/${namespace}`, iptables() ?? "", "-w", "-F", "INPUT");
-      if (hasNetem()) spawnSync("ip", ["netns", "exec", namespace, "tc", "qdisc", "del", "dev", "eth0", "root"]); // there may be none
+      // fails harmlessly if there is no qdisc
+      if (hasNetem()) spawnSync("ip", ["netns", "exec", namespace, "tc", "qdisc", "del", "dev", "eth0", "root"]);
     }
   }
 
@@ -109,7 +112,8 @@ export class Network implements Disposable {
     for (const name of [...this.hosts.map(({ namespace }) => namespace), `${this.#tag}-sw`]) {
       if (existsSync(`/run/netns/${name}`)) run("ip", "netns", "del", name);
     }
-    spawnSync("ip", ["link", "del", `${this.#tag}o`]); // the system may have taken it away already, with its other end
+    // the kernel may already have removed it with its peer
+    spawnSync("ip", ["link", "del", `${this.#tag}o`]);
   };
 
   [Symbol.dispose](): void {
@@ -118,7 +122,7 @@ export class Network implements Disposable {
   }
 }
 
-/** One that no interface of this machine has yet. */
+/** Returns a /24 prefix that no local interface uses. */
 function freePrefix(): string {
   const taken = new Set(
     Object.values(networkInterfaces())
@@ -133,7 +137,7 @@ function freePrefix(): string {
 
 let netem: boolean | undefined;
 
-/** Whether the kernel can lose packets by itself (`sch_netem`): asked in a network of its own. */
+/** Reports whether the kernel supports `sch_netem`, by trying it in a temporary namespace. */
 function hasNetem(): boolean {
   netem ??= spawnSync("unshare", ["--net", "tc", "qdisc", "add", "dev", "lo", "root", "netem", "loss", "1%"]).status === 0;
   return netem;

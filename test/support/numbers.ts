@@ -1,5 +1,8 @@
-/** Whole numbers from 0 to `below` - 1 out of a seed, so that a failure can be seen again: xorshift, 32 bits. */
-export function numbers(seed: number): (below: number) => number {
+/**
+ * Creates a seeded 32-bit xorshift generator of integers from 0 to `below` - 1, so that failures
+ * are reproducible.
+ */
+export function createSeededRandom(seed: number): (below: number) => number {
   let state = seed * 2654435761 + 1;
   return (below) => {
     state ^= state << 13;

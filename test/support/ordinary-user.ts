@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { ROOT } from "../architecture/files.ts";
 import { freeLoopback } from "./addresses.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "./processes.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "./processes.ts";
 import { until } from "./until.ts";
 
 const NOBODY = 65_534;
@@ -15,7 +15,7 @@ const DROP_PRIVILEGES = isRoot ? ["setpriv", `--reuid=${NOBODY}`, `--regid=${NOB
 /** A dev agent and a shell, both without root. If the tests run as root, they run as `nobody`. */
 export class OrdinaryUser implements AsyncDisposable {
   readonly uid = isRoot ? NOBODY : (process.getuid?.() ?? 0);
-  readonly #home = scratchFolder("user");
+  readonly #home = createTempDirectory("user");
   #env: Readonly<Record<string, string>> = {};
   #agent: RunningProgram | undefined;
   address = "";
@@ -48,6 +48,6 @@ export class OrdinaryUser implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#agent?.terminate(60_000);
-    removeFolder(this.#home);
+    removeDirectory(this.#home);
   }
 }

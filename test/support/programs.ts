@@ -5,21 +5,30 @@ import { fileURLToPath } from "node:url";
 
 const ROOT = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
-/** The executable under test: ours, or another with Consul's command line that KVORUM_TEST_PROGRAM names. */
+/**
+ * The executable under test. KVORUM_TEST_PROGRAM can select another one with a Consul-compatible
+ * command line.
+ */
 export const PROGRAM = process.env["KVORUM_TEST_PROGRAM"] ?? join(ROOT, "bin", "kvorum");
 
-/** How a program forms a cluster: `kvorum` by the operator's API, `consul` by its own gossip. */
-export type Family = "kvorum" | "consul";
+/**
+ * Determines how a program forms a cluster: `kvorum` through the operator API, `consul` through
+ * gossip.
+ */
+export type ProgramFamily = "kvorum" | "consul";
 
-export function familyOf(program: string): Family {
+export function getProgramFamily(program: string): ProgramFamily {
   return basename(realpathSync(program)) === "kvorum" ? "kvorum" : "consul";
 }
 
-/** Where scripts/peers puts the real peers. */
+/** The directory in which scripts/peers installs third-party programs. */
 const PEERS = process.env["PEERS"] ?? join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "peers");
 
-/** Path of a real peer's program, such as `usr/bin/consul` below the unpacked packages; `undefined` when it is not installed. */
-export function peer(path: string): string | undefined {
+/**
+ * Returns the path of a third-party program such as `usr/bin/consul` in the unpacked packages, or
+ * `undefined` if it is not installed.
+ */
+export function findPeerProgram(path: string): string | undefined {
   const full = join(PEERS, "root", path);
   return existsSync(full) ? full : undefined;
 }

@@ -2,7 +2,7 @@ import type { AutopilotConfig, Check, PreparedQuery, ServiceInstance } from "../
 
 type Unindexed<T> = Omit<T, "createIndex" | "modifyIndex">;
 
-/** A prepared query for instances of `web`, with what a test is about. */
+/** Builds a prepared query for the service `web`, with optional overrides. */
 export function sampleQuery(changes: Partial<Omit<PreparedQuery, "service">> = {}, service: Partial<PreparedQuery["service"]> = {}): PreparedQuery {
   return {
     id: "",
@@ -29,7 +29,7 @@ export function sampleQuery(changes: Partial<Omit<PreparedQuery, "service">> = {
   };
 }
 
-/** An instance on node `n1` with nothing that need not be said, named as its id. */
+/** Builds a minimal service instance on node `n1`. Its name equals its ID. */
 export function sampleService(id: string, changes: Partial<ServiceInstance> = {}): Unindexed<ServiceInstance> {
   return {
     node: "n1",
@@ -49,7 +49,7 @@ export function sampleService(id: string, changes: Partial<ServiceInstance> = {}
   };
 }
 
-/** A check of node `n1` that passes. */
+/** Builds a passing check on node `n1`. */
 export function sampleCheck(checkId: string, changes: Partial<Check> = {}): Unindexed<Check> {
   return {
     node: "n1",
@@ -67,7 +67,7 @@ export function sampleCheck(checkId: string, changes: Partial<Check> = {}): Unin
   };
 }
 
-/** Consul's defaults. */
+/** Consul's default autopilot configuration. */
 export const SAMPLE_AUTOPILOT: Unindexed<AutopilotConfig> = {
   cleanupDeadServers: true,
   lastContactThresholdMs: 200,

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Api } from "./api.ts";
-import { heed, keepLastWords } from "./last-words.ts";
+import { printLogOnFailure, captureLogTail } from "./last-words.ts";
 import { RunningProgram } from "./processes.ts";
 import { until } from "./until.ts";
 
@@ -9,17 +9,17 @@ export interface ServerOptions {
   readonly program: string;
   readonly name: string;
   readonly address: string;
-  /** Holds its configuration, its log and its data. */
+  /** Directory for the server's configuration, log and data. */
   readonly folder: string;
-  /** Merged over what every server of a test has. */
+  /** Overrides for the default test configuration. */
   readonly config?: Readonly<Record<string, unknown>>;
   readonly flags?: readonly string[];
   readonly namespace?: string | undefined;
-  /** Over the environment of the tests. */
+  /** Overrides for the environment inherited from the test process. */
   readonly env?: Readonly<Record<string, string>>;
 }
 
-/** One server, as a real process that can be ended and started again with the same data. */
+/** A server that runs as a child process and can be restarted with the same data. */
 export class ServerProcess {
   readonly name: string;
   readonly folder: string;
@@ -44,7 +44,7 @@ export class ServerProcess {
     return this.#address;
   }
 
-  /** `ip:port` of the port on which servers talk to each other. */
+  /** The server's RPC address, as `ip:port`. */
   get serverAddress(): string {
     return `${this.#address}:8300`;
   }
@@ -66,14 +66,14 @@ export class ServerProcess {
     return this.#program?.running ?? false;
   }
 
-  /** Where it is to be found from its next start on. */
+  /** Sets the address for the next start. */
   moveTo(address: string): void {
     this.#api.close();
     this.#address = address;
     this.#api = new Api(address);
   }
 
-  /** Starts it with what it has on disk; `flags` are for this one start. */
+  /** Starts the server with its existing data. `flags` apply to this start only. */
   start(flags: readonly string[] = []): void {
     mkdirSync(this.dataFolder, { recursive: true });
     const config = {
@@ -88,7 +88,7 @@ export class ServerProcess {
     };
     const file = join(this.#options.folder, "config.json");
     writeFileSync(file, JSON.stringify(config, undefined, 2));
-    heed(this.folder, this.name, () => this.logTail());
+    printLogOnFailure(this.folder, this.name, () => this.logTail());
     this.#program = new RunningProgram({
       command: this.executable,
       args: ["agent", `-config-file=${file}`, ...(this.#options.flags ?? []), ...flags],
@@ -98,13 +98,13 @@ export class ServerProcess {
     });
   }
 
-  /** Resolves when it answers over HTTP, leader or not. */
-  async answers(timeoutMs = 60_000): Promise<void> {
+  /** Waits until the server responds over HTTP, whether or not there is a leader. */
+  async waitForHttp(timeoutMs = 60_000): Promise<void> {
     await until(
-      `${this.name} answers`,
+      `${this.name} responds`,
       async () => {
-        if (!this.running) throw new Error(`${this.name} ended by itself:\n${this.logTail()}`);
-        return (await this.api.ask("GET", "/v1/status/leader", { timeoutMs: 2_000 })).status > 0;
+        if (!this.running) throw new Error(`${this.name} exited unexpectedly:\n${this.logTail()}`);
+        return (await this.api.request("GET", "/v1/status/leader", { timeoutMs: 2_000 })).status > 0;
       },
       timeoutMs,
       20,
@@ -113,7 +113,7 @@ export class ServerProcess {
 
   async kill(): Promise<void> {
     await this.#program?.kill();
-    keepLastWords(this.folder);
+    captureLogTail(this.folder);
     this.#api.close();
   }
 
@@ -123,7 +123,7 @@ export class ServerProcess {
     return code;
   }
 
-  /** Holds the process still, as a machine does that swaps or a virtual one that is moved. */
+  /** Suspends the process with SIGSTOP, simulating heavy swapping or a VM migration. */
   freeze(): void {
     this.process.signal("SIGSTOP");
   }

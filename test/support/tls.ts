@@ -1,5 +1,8 @@
-/** Certificates made for the tests alone, good from 2020 to 2099 whatever a machine takes for today: an authority, a server at 127.0.0.1 and localhost, a client. Nothing else trusts them. */
-export const AUTHORITY = `-----BEGIN CERTIFICATE-----
+/**
+ * Test-only certificates, valid from 2020 to 2099: a CA, a server for 127.0.0.1 and localhost, and
+ * a client. Nothing else trusts them.
+ */
+export const TEST_CA_CERT = `-----BEGIN CERTIFICATE-----
 MIIBRTCB7aADAgECAgEBMAoGCCqGSM49BAMCMBIxEDAOBgNVBAMMB1Rlc3QgQ0Ew
 IBcNMjAwMTAxMDAwMDAwWhgPMjA5OTEyMzEyMzU5NTlaMBIxEDAOBgNVBAMMB1Rl
 c3QgQ0EwWTATBgcqhkjOPQIBBggqhkjOPQMBBwNCAASFJ+sNnrmn2Xc6yB6AsRBk
@@ -45,8 +48,8 @@ MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgi1E2D+tEDDpW/XYg
 biQJjK2I+UzInE63yH51EWy1D+zSxHwOwT5YlVyMvdtrWsaHF4d11BYd
 -----END PRIVATE KEY-----
 `;
-/** Of nobody known, for 127.0.0.1, good on the first of January 2020 alone. */
-export const PAST_CERT = `-----BEGIN CERTIFICATE-----
+/** An expired self-signed certificate for 127.0.0.1, valid only on January 1, 2020. */
+export const EXPIRED_CERT = `-----BEGIN CERTIFICATE-----
 MIIBPjCB5aADAgECAgEBMAoGCCqGSM49BAMCMA8xDTALBgNVBAMMBHBhc3QwHhcN
 MjAwMTAxMDAwMDAwWhcNMjAwMTAyMDAwMDAwWjAPMQ0wCwYDVQQDDARwYXN0MFkw
 EwYHKoZIzj0CAQYIKoZIzj0DAQcDQgAE/pN/aAkmX8oIn56gglCwco6NCi6q3/tX
@@ -56,7 +59,7 @@ KoZIzj0EAwIDSAAwRQIgQpICSK6CgA0chxuO22P3XHWTgAN+Lw8dFhrfJlRysyEC
 IQDxXzrgPoTiEysp2xCeCnFRdNlXtjXYPDxzAGpY/QxuRg==
 -----END CERTIFICATE-----
 `;
-export const PAST_KEY = `-----BEGIN PRIVATE KEY-----
+export const EXPIRED_KEY = `-----BEGIN PRIVATE KEY-----
 MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQgqijL4qdoBVuHHyTA
 eGef2NpjrqkaFj6K32LAbNy6/p2hRANCAAT+k39oCSZfygifnqCCULByjo0KLqrf
 +1fP2WSy29XsBkbzSJVZrlh89xYNTREN0SD8/lX9OwpvYjgYnud7/toL

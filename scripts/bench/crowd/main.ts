@@ -6,7 +6,7 @@ import { Keyring } from "../../../src/cluster/gossip/keyring.ts";
 import { encodeNodeMeta } from "../../../src/cluster/gossip/meta.ts";
 import { GossipMetrics } from "../../../src/cluster/gossip/metrics.ts";
 import { GossipRateLimitedLog } from "../../../src/cluster/gossip/rate-log.ts";
-import { realPlatform } from "../../../src/lib/platform/index.ts";
+import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { CrowdAgent } from "./agent.ts";
 import { CrowdPool } from "./pool.ts";
@@ -38,7 +38,7 @@ const HOSTS = 200;
 const FIRST_PORT = 8_301;
 const ZONES = ["a", "b", "c"] as const;
 
-const platform = realPlatform(new Scope(() => undefined), { log: { level: "warn", write: (text) => void process.stderr.write(text) } });
+const platform = createRealPlatform(new Scope(() => undefined), { log: { level: "warn", write: (text) => void process.stderr.write(text) } });
 const agents = new Map<string, CrowdAgent>();
 let pool: CrowdPool | undefined;
 

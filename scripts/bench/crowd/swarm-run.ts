@@ -3,9 +3,9 @@ import { appendFileSync, closeSync, mkdtempSync, openSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { messageOf } from "../../../src/lib/util/errors.ts";
+import { getErrorMessage } from "../../../src/lib/util/errors.ts";
 import { Cluster } from "../../../test/support/cluster.ts";
-import { removeFolder } from "../../../test/support/processes.ts";
+import { removeDirectory } from "../../../test/support/processes.ts";
 import type { ServerProcess } from "../../../test/support/server-process.ts";
 import { until } from "../../../test/support/until.ts";
 import type { CrowdAnswer, CrowdCommand } from "./main.ts";
@@ -52,7 +52,7 @@ export class SwarmRun implements AsyncDisposable {
     this.#cluster = cluster;
     this.#directory = directory;
     process.once("exit", () => {
-      for (const { dataFolder } of cluster.servers) removeFolder(dataFolder);
+      for (const { dataFolder } of cluster.servers) removeDirectory(dataFolder);
     });
     const output = openSync(join(directory, "agents.log"), "a");
     const execArgv = ["--max-old-space-size=8192", "--min-semi-space-size=128", "--max-semi-space-size=128"];
@@ -173,7 +173,7 @@ export class SwarmRun implements AsyncDisposable {
     }, PROGRESS_MS);
     const check = (): Promise<boolean> =>
       condition().catch((error: unknown) => {
-        this.log(`waiting until ${what}: ${messageOf(error)}`);
+        this.log(`waiting until ${what}: ${getErrorMessage(error)}`);
         throw error;
       });
     await until(what, check, PATIENCE_MS, options.intervalMs).finally(() => clearInterval(progress));
@@ -194,7 +194,7 @@ export class SwarmRun implements AsyncDisposable {
     this.#leader ??= await this.#cluster.leader();
     // A connection that is kept may be closed by the server just when the next request is sent.
     const options = { timeoutMs: 60_000, headers: { connection: "close" }, ...(body === undefined ? {} : { body: JSON.stringify(body) }) };
-    const answer = await this.#leader.api.ask(method, `/v1/engine/${path}`, options).catch((error: unknown) => {
+    const answer = await this.#leader.api.request(method, `/v1/engine/${path}`, options).catch((error: unknown) => {
       this.#leader = undefined;
       throw error;
     });
@@ -208,6 +208,6 @@ export class SwarmRun implements AsyncDisposable {
   }
 
   #processorMs(): number {
-    return this.#cluster.running.reduce((sum, { process }) => sum + process.processorMs(), 0);
+    return this.#cluster.running.reduce((sum, { process }) => sum + process.cpuTimeMs(), 0);
   }
 }

@@ -1,5 +1,5 @@
 import { type Logger, LostTime } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { Slots } from "../../lib/util/slots.ts";
@@ -10,7 +10,7 @@ import {
   type CheckTransition,
   decodeCheckDefinition,
   decodeServiceDefinition,
-  definitionJson,
+  toApiDefinition,
   type LocalCheck,
   type LocalService,
   type ServiceDefinition,
@@ -122,8 +122,8 @@ export class LocalAgent implements AsyncDisposable {
   async configure({ services, checks }: ConfiguredDefinitions): Promise<readonly DefinitionFailure[]> {
     const errors: DefinitionFailure[] = [];
     const decoded = {
-      services: decodeAll<ServiceDefinition>(services, (each) => decodeServiceDefinition(definitionJson(each, "service")), errors),
-      checks: decodeAll<CheckDefinition>(checks, (each) => decodeCheckDefinition(definitionJson(each, "check")), errors),
+      services: decodeAll<ServiceDefinition>(services, (each) => decodeServiceDefinition(toApiDefinition(each, "service")), errors),
+      checks: decodeAll<CheckDefinition>(checks, (each) => decodeCheckDefinition(toApiDefinition(each, "check")), errors),
     };
     errors.push(...(await this.#registrar.configure(decoded.services, decoded.checks)));
     for (const fault of errors) this.#logger.error("Ignoring a definition from the configuration", { error: fault.message });
@@ -258,13 +258,13 @@ export class LocalAgent implements AsyncDisposable {
    * Compiles a check filter. Consul 1.8.7 detects non-syntax errors only during evaluation, so they
    * are ignored if there are no checks and have a shorter message otherwise.
    */
-  #compileCheckFilter(expression: string, any: boolean): FilterPredicate<Check> | undefined {
+  #compileCheckFilter(expression: string, hasChecks: boolean): FilterPredicate<Check> | undefined {
     try {
       return this.#filters.get(expression, checkRow);
     } catch (error) {
       if (!(error instanceof FilterError)) throw error;
       if (error instanceof FilterSyntaxError) throw new KvorumError("internal", error.message, { cause: error });
-      if (any) throw new KvorumError("internal", error.message.replace(FILTER_ERROR_PREFIX, ""), { cause: error });
+      if (hasChecks) throw new KvorumError("internal", error.message.replace(FILTER_ERROR_PREFIX, ""), { cause: error });
       return undefined;
     }
   }
@@ -284,7 +284,7 @@ function decodeAll<T>(inputs: readonly JsonValue[], decode: (value: JsonValue) =
     try {
       return [decode(each)];
     } catch (error) {
-      errors.push({ message: messageOf(error), isFatal: false });
+      errors.push({ message: getErrorMessage(error), isFatal: false });
       return [];
     }
   });

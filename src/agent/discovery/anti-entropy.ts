@@ -1,9 +1,9 @@
 import type { Clock, Logger, Random } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
-import type { Backend, LocalCheck, ReadOptions, Removed } from "../../model/index.ts";
+import type { Backend, LocalCheck, ReadOptions, RemovedCatalogIds } from "../../model/index.ts";
 import { type LocalNodeInfo, markDifferences, sameNode } from "./catalog-diff.ts";
 import {
   CATALOG_SYNC_CONCURRENCY,
@@ -129,9 +129,9 @@ export class AntiEntropy implements Disposable {
     this.#changedDuringSync = false;
     this.#serverUpDuringSync = false;
     const ended = run().catch((error: unknown) => {
-      passBugs(error);
+      crashOnBug(error);
       // Unwritten entries stay out of sync until the next full sync.
-      if (!this.#stopped) this.#options.logger.error("Failed to sync with the catalog", { state: this.#state, error: messageOf(error) });
+      if (!this.#stopped) this.#options.logger.error("Failed to sync with the catalog", { state: this.#state, error: getErrorMessage(error) });
       this.#failed(error);
     });
     void ended.then(() => this.#ended());
@@ -307,14 +307,14 @@ export class AntiEntropy implements Disposable {
     this.#fullDue = true;
   }
 
-  async #handleCheckResult(entry: CheckEntry, removed: Removed): Promise<void> {
+  async #handleCheckResult(entry: CheckEntry, removed: RemovedCatalogIds): Promise<void> {
     const { local, drop } = this.#options;
     const id = entry.value.checkId;
     if (!removed.checks.includes(id)) local.checkWritten(entry);
     else if (local.checkEntry(id) === entry) await drop({ serviceId: "", checkId: id });
   }
 
-  async #register({ service, checks, token }: WriteBatch): Promise<Removed> {
+  async #register({ service, checks, token }: WriteBatch): Promise<RemovedCatalogIds> {
     const { backend, local, platform } = this.#options;
     const node = this.#node;
     const registration = { node, skipNodeUpdate: this.#nodeInSync, service: service?.value, checks: checks.map(({ value }) => value) };

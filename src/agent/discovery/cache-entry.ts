@@ -1,8 +1,8 @@
 import type { Clock, Logger, Random } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { estimateSize } from "../../lib/util/estimate-size.ts";
 import { asPromise } from "../../lib/util/later.ts";
-import type { Backend, ReadOptions, RequestOf, ResponseOf } from "../../model/index.ts";
+import type { Backend, ReadOptions, MethodRequest, MethodResponse } from "../../model/index.ts";
 import {
   CACHE_FETCH_WAIT_MS,
   CACHE_QUICK_PAUSE_MS,
@@ -52,14 +52,14 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   readonly refreshed: boolean;
   /** Time of the last access. Set by the cache. */
   usedAt: number;
-  answer: ResponseOf<M> | undefined;
+  answer: MethodResponse<M> | undefined;
   index = 0;
   /** Time at which the response arrived. */
   fetchedAt = 0;
   /** Time of the first consecutive failure, or `undefined` if the last query succeeded. */
   #failingSince: number | undefined;
   readonly #method: M;
-  readonly #request: RequestOf<M>;
+  readonly #request: MethodRequest<M>;
   readonly #options: CacheEntryOptions;
   readonly #waiters = new Set<Waiter>();
   #fetching = false;
@@ -77,7 +77,7 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
   /** Identifies the latest query. The outcome of an earlier one is ignored. */
   #queryNumber = 0;
 
-  constructor(method: M, request: RequestOf<M>, options: CacheEntryOptions, onResize: (growthBytes: number) => void) {
+  constructor(method: M, request: MethodRequest<M>, options: CacheEntryOptions, onResize: (growthBytes: number) => void) {
     this.#onResize = onResize;
     this.bytes = estimateEntryBytes(request, undefined);
     this.#method = method;
@@ -189,19 +189,19 @@ export class CacheEntry<M extends CachedMethod = CachedMethod> {
         this.#fetch(began);
       },
       (error: unknown) => {
-        if (queryNumber === this.#queryNumber) this.#onError(error instanceof Error ? error : new KvorumError("internal", messageOf(error)));
+        if (queryNumber === this.#queryNumber) this.#onError(error instanceof Error ? error : new KvorumError("internal", getErrorMessage(error)));
       },
     );
   }
 
-  #buildRequest(minIndex: number): RequestOf<M> {
+  #buildRequest(minIndex: number): MethodRequest<M> {
     const { options } = this.#request as { readonly options?: ReadOptions };
     if (!this.refreshed || options === undefined) return this.#request;
     // Cached data may be stale anyway, so any server may respond.
     return { ...this.#request, options: { ...options, consistency: "stale", minIndex, maxWaitMs: CACHE_FETCH_WAIT_MS } };
   }
 
-  #onResponse(answer: ResponseOf<M>, began: number): void {
+  #onResponse(answer: MethodResponse<M>, began: number): void {
     if (this.#closed) return;
     const { clock } = this.#options;
     const index = getResponseIndex(answer);

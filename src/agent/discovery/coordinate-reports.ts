@@ -1,5 +1,5 @@
 import type { Clock, Logger, Random } from "../../lib/platform/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Coordinate } from "../../lib/util/network-coordinate.ts";
 import type { Backend } from "../../model/index.ts";
 
@@ -54,7 +54,7 @@ export class CoordinateReporter implements Disposable {
     try {
       await backend.call("Coordinate.Update", { update: { node: nodeName, segment: "", coord }, options: { datacenter: "", token: "" } });
     } catch (error) {
-      logger.warn("Failed to update the network coordinate", { error: messageOf(error) });
+      logger.warn("Failed to update the network coordinate", { error: getErrorMessage(error) });
     }
   }
 }

@@ -1,4 +1,4 @@
-import { BadRequestError, KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { BadRequestError, KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 
 /** Thrown for a check definition that cannot be run. */
 export class InvalidCheckError extends BadRequestError {
@@ -29,11 +29,11 @@ export interface DefinitionFailure {
 /** Converts a service registration error to a definition error. */
 export function toServiceDefinitionFailure(name: string, error: unknown): DefinitionFailure {
   if (error instanceof InvalidCheckError) return { message: `Failed to validate checks for service "${name}": ${error.reason}`, isFatal: true };
-  return { message: `Failed to register service "${name}": ${messageOf(error)}`, isFatal: error instanceof ScriptsDisabledError };
+  return { message: `Failed to register service "${name}": ${getErrorMessage(error)}`, isFatal: error instanceof ScriptsDisabledError };
 }
 
 /** Converts a check registration error to a definition error. */
 export function toCheckDefinitionFailure(name: string, error: unknown): DefinitionFailure {
   if (error instanceof InvalidCheckError) return { message: `Failed to register check '${name}': Check is not valid: ${error.reason}`, isFatal: true };
-  return { message: `Failed to register check '${name}': ${messageOf(error)}`, isFatal: error instanceof ScriptsDisabledError };
+  return { message: `Failed to register check '${name}': ${getErrorMessage(error)}`, isFatal: error instanceof ScriptsDisabledError };
 }

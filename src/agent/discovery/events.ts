@@ -100,7 +100,7 @@ export class UserEvents {
 function validateFilters({ nodeFilter, serviceFilter, tagFilter }: FireEventRequest | Omit<FireEventRequest, "datacenter" | "token">): void {
   if (tagFilter !== "" && serviceFilter === "") throw new KvorumError("internal", "Cannot provide tag filter without service filter");
   for (const [what, filter] of Object.entries({ node: nodeFilter, service: serviceFilter, tag: tagFilter })) {
-    const fault = filter === "" ? undefined : LinearPattern.fault(filter);
+    const fault = filter === "" ? undefined : LinearPattern.validate(filter);
     if (fault !== undefined) throw new KvorumError("internal", `Invalid ${what} filter: ${fault}`);
   }
 }

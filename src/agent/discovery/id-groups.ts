@@ -15,7 +15,7 @@ export class IdGroups {
   }
 
   /** Returns the group's IDs in insertion order. */
-  of(group: string): readonly string[] {
+  get(group: string): readonly string[] {
     return [...(this.#groups.get(group) ?? [])];
   }
 }

@@ -1,7 +1,7 @@
 import type { Gossip, KeyResult } from "../../cluster/gossip/index.ts";
 import { unreachable } from "../../lib/util/assert.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
-import type { KeyringAnswer, KeyringOperation } from "../../model/index.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import type { KeyringPoolResponse, KeyringOperation } from "../../model/index.ts";
 
 const KEY_SIZES = [16, 24, 32];
 
@@ -18,7 +18,7 @@ export interface KeyringQuery {
  * Runs a keyring operation on every member of a pool. Failures are reported in the response, with
  * Consul's messages.
  */
-export async function queryKeyring(pool: Pick<Gossip, "keys" | "members" | "encrypted">, query: KeyringQuery): Promise<KeyringAnswer> {
+export async function queryKeyring(pool: Pick<Gossip, "keys" | "members" | "encrypted">, query: KeyringQuery): Promise<KeyringPoolResponse> {
   const { wan, datacenter, operation, key } = query;
   const poolInfo = { wan, datacenter, segment: "" };
   const nodes = pool.members().filter(({ status }) => status === "alive");
@@ -40,7 +40,7 @@ export async function queryKeyring(pool: Pick<Gossip, "keys" | "members" | "encr
     };
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    return { ...poolInfo, messages: {}, keys: {}, primaryKeys: {}, nodes: nodes.length, error: messageOf(error) };
+    return { ...poolInfo, messages: {}, keys: {}, primaryKeys: {}, nodes: nodes.length, error: getErrorMessage(error) };
   }
 }
 

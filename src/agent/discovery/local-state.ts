@@ -1,6 +1,6 @@
 import type { Clock, MonotonicMs, Random } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { type CheckTransition, HEEDS_NO_REMOVAL, type LocalCheck, type LocalService } from "../../model/index.ts";
+import { type CheckTransition, IGNORE_REMOVALS_CUTOFF, type LocalCheck, type LocalService } from "../../model/index.ts";
 import { IdGroups } from "./id-groups.ts";
 import { CHECK_TRANSITIONS_MAX } from "./limits.ts";
 
@@ -95,7 +95,7 @@ export class LocalState {
 
   /** Returns a service's checks, or the node's if `serviceId` is empty. */
   getChecksByService(serviceId: string): readonly LocalCheck[] {
-    return this.#checkIds.of(serviceId).flatMap((id) => this.check(id) ?? []);
+    return this.#checkIds.get(serviceId).flatMap((id) => this.check(id) ?? []);
   }
 
   /**
@@ -106,7 +106,7 @@ export class LocalState {
     const registeredAt = heeds ?? this.#options.clock.wall();
     const old = this.#services.get(service.id);
     const isUnchanged = old !== undefined && old.token === token && deepEqual(old.value, service);
-    this.#services.set(service.id, { value: service, token, inSync: false, heeds: heeds ?? HEEDS_NO_REMOVAL, registeredAt });
+    this.#services.set(service.id, { value: service, token, inSync: false, heeds: heeds ?? IGNORE_REMOVALS_CUTOFF, registeredAt });
     this.#removedServices.delete(service.id);
     this.#dirtyServices.add(service.id);
     if (!isUnchanged) this.#notify(this.#serviceWatchers, service.id);
@@ -119,14 +119,14 @@ export class LocalState {
     const old = this.#checks.get(check.checkId);
     const value = this.discardOutput ? { ...check, output: "" } : check;
     if (old !== undefined && old.token === token && deepEqual(old.value, value)) {
-      this.#checks.set(check.checkId, { ...old, value, inSync: false, heeds: heeds ?? HEEDS_NO_REMOVAL, registeredAt });
+      this.#checks.set(check.checkId, { ...old, value, inSync: false, heeds: heeds ?? IGNORE_REMOVALS_CUTOFF, registeredAt });
       this.#markCheck(check.checkId);
       return;
     }
     const criticalSince = value.status === "critical" ? old?.criticalSince : undefined;
     if (old !== undefined && old.value.serviceId !== value.serviceId) this.#checkIds.delete(old.value.serviceId, value.checkId);
     const transitions = old?.transitions ?? [];
-    this.#checks.set(check.checkId, { value, token, inSync: false, heeds: heeds ?? HEEDS_NO_REMOVAL, registeredAt, criticalSince, transitions });
+    this.#checks.set(check.checkId, { value, token, inSync: false, heeds: heeds ?? IGNORE_REMOVALS_CUTOFF, registeredAt, criticalSince, transitions });
     this.#checkIds.add(value.serviceId, value.checkId);
     this.#removedChecks.delete(check.checkId);
     this.#markCheck(check.checkId);
@@ -229,11 +229,11 @@ export class LocalState {
    * to the entries that were new.
    */
   markMaybeWritten(service: ServiceEntry | undefined, checks: readonly CheckEntry[], at: number): void {
-    if (service?.heeds === HEEDS_NO_REMOVAL && this.#services.get(service.value.id) === service)
+    if (service?.heeds === IGNORE_REMOVALS_CUTOFF && this.#services.get(service.value.id) === service)
       this.#services.set(service.value.id, { ...service, heeds: at });
     for (const check of checks) {
       const { checkId } = check.value;
-      if (check.heeds === HEEDS_NO_REMOVAL && this.#checks.get(checkId) === check) this.#checks.set(checkId, { ...check, heeds: at });
+      if (check.heeds === IGNORE_REMOVALS_CUTOFF && this.#checks.get(checkId) === check) this.#checks.set(checkId, { ...check, heeds: at });
     }
   }
 

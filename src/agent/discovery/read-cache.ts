@@ -1,4 +1,4 @@
-import type { ReadOptions, RequestOf, ResponseOf } from "../../model/index.ts";
+import type { ReadOptions, MethodRequest, MethodResponse } from "../../model/index.ts";
 import { type CachedMethod, CacheEntry, type CacheEntryOptions } from "./cache-entry.ts";
 import { CACHE_DEFAULT_WAIT_MS, CACHE_ENTRIES_MAX, CACHE_MAX_BYTES, CACHE_SWEEP_MS, CACHE_TTL_MS } from "./limits.ts";
 
@@ -40,10 +40,10 @@ export class ReadCache implements Disposable {
    */
   async get<M extends CachedMethod>(
     method: M,
-    request: RequestOf<M>,
+    request: MethodRequest<M>,
     freshness: Freshness,
     onCancel: (cancel: () => void) => void,
-  ): Promise<CacheResult<ResponseOf<M>>> {
+  ): Promise<CacheResult<MethodResponse<M>>> {
     const { minIndex, waitMs } = getBlockingOptions(request);
     const authorized = this.#withEffectiveToken(request);
     let entry = this.#getOrCreateEntry(method, authorized);
@@ -75,7 +75,7 @@ export class ReadCache implements Disposable {
     return acl === undefined || options?.token !== "" ? request : { ...request, options: { ...options, token: acl.defaultToken() } };
   }
 
-  #getOrCreateEntry<M extends CachedMethod>(method: M, request: RequestOf<M>): CacheEntry<M> {
+  #getOrCreateEntry<M extends CachedMethod>(method: M, request: MethodRequest<M>): CacheEntry<M> {
     const key = buildCacheKey(method, request);
     // The key includes the method, so the cast is safe.
     const cachedEntry = this.#entries.get(key) as CacheEntry<M> | undefined;
@@ -129,10 +129,10 @@ function isTooOld(entry: CacheEntry<CachedMethod>, { maxAgeMs, mustRevalidate }:
   return !entry.refreshed && (mustRevalidate || (maxAgeMs !== undefined && entry.ageMs > maxAgeMs));
 }
 
-function toCacheResult<M extends CachedMethod>(entry: CacheEntry<M>, hit: boolean): CacheResult<ResponseOf<M>> {
+function toCacheResult<M extends CachedMethod>(entry: CacheEntry<M>, hit: boolean): CacheResult<MethodResponse<M>> {
   // The response was either cached or awaited. It is `undefined` only for a prepared query that
   // does not exist.
-  return { answer: entry.answer as ResponseOf<M>, hit, ageMs: entry.ageMs };
+  return { answer: entry.answer as MethodResponse<M>, hit, ageMs: entry.ageMs };
 }
 
 /** Builds the cache key, which excludes the blocking and consistency options. */

@@ -1,6 +1,6 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { CheckRuns } from "./check-runs.ts";
 import { REAP_INTERVAL_MS } from "./limits.ts";
 import type { LocalState } from "./local-state.ts";
@@ -48,8 +48,8 @@ export class Reaper implements Disposable {
       const service = entry.value.serviceId;
       logger.info("Check has been critical for too long, deregistering its service", { check: id, service, afterMs });
       deregister(service).catch((error: unknown) => {
-        passBugs(error);
-        logger.error("Failed to deregister service", { service, error: messageOf(error) });
+        crashOnBug(error);
+        logger.error("Failed to deregister service", { service, error: getErrorMessage(error) });
       });
     }
   }

@@ -66,15 +66,15 @@ export class Registrar {
    * changes nothing.
    */
   async registerService(
-    asked: ServiceDefinition,
+    requested: ServiceDefinition,
     options: { readonly source: RegistrationSource; readonly replaceExistingChecks?: boolean; readonly isTask?: boolean },
   ): Promise<void> {
-    validateService(asked);
-    const sidecar = this.#buildSidecar(asked);
-    for (const check of [...asked.checks, ...(sidecar?.checks ?? [])]) this.#assertScriptsAllowed(check, options.source);
-    const connect = asked.connect && { native: asked.connect.native, sidecar: undefined };
+    validateService(requested);
+    const sidecar = this.#buildSidecar(requested);
+    for (const check of [...requested.checks, ...(sidecar?.checks ?? [])]) this.#assertScriptsAllowed(check, options.source);
+    const connect = requested.connect && { native: requested.connect.native, sidecar: undefined };
     // Add both synchronously, so that no other registration can take the sidecar's port.
-    const added = [this.#addService({ ...asked, connect }, { ...options, sidecar: false })];
+    const added = [this.#addService({ ...requested, connect }, { ...options, sidecar: false })];
     if (sidecar !== undefined) added.push(this.#addService(sidecar, { ...options, sidecar: true }));
     await Promise.all(added);
   }
@@ -100,15 +100,15 @@ export class Registrar {
    * Registers a check for the node or an existing service. Throws `bad-request` or `internal` with
    * Consul's message.
    */
-  async registerCheck(asked: CheckDefinition, source: RegistrationSource): Promise<void> {
-    if (asked.name === "") throw new BadRequestError("Missing check name");
-    if (asked.status !== "" && !isCheckStatus(asked.status)) throw new BadRequestError("Bad check status");
-    assertValidCheck(asked);
-    this.#assertScriptsAllowed(asked, source);
-    const service = this.#options.local.service(asked.serviceId);
-    if (asked.serviceId !== "" && service === undefined) throw new KvorumError("internal", `ServiceID ${goQuote(asked.serviceId)} does not exist`);
-    const id = asked.id || asked.name;
-    this.#addCheck({ ...asked, id }, { source, service, old: this.#options.local.check(id) });
+  async registerCheck(requested: CheckDefinition, source: RegistrationSource): Promise<void> {
+    if (requested.name === "") throw new BadRequestError("Missing check name");
+    if (requested.status !== "" && !isCheckStatus(requested.status)) throw new BadRequestError("Bad check status");
+    assertValidCheck(requested);
+    this.#assertScriptsAllowed(requested, source);
+    const service = this.#options.local.service(requested.serviceId);
+    if (requested.serviceId !== "" && service === undefined) throw new KvorumError("internal", `ServiceID ${goQuote(requested.serviceId)} does not exist`);
+    const id = requested.id || requested.name;
+    this.#addCheck({ ...requested, id }, { source, service, old: this.#options.local.check(id) });
     await this.#persistCheck(id);
   }
 
@@ -198,12 +198,12 @@ export class Registrar {
     return [...registration].filter(([, { source }]) => source === "config").map(([id]) => id);
   }
 
-  #buildSidecar(asked: ServiceDefinition): ServiceDefinition | undefined {
-    const raw = asked.connect?.sidecar;
+  #buildSidecar(requested: ServiceDefinition): ServiceDefinition | undefined {
+    const raw = requested.connect?.sidecar;
     if (raw === undefined) return undefined;
-    const fault = validateSidecar(raw);
-    if (fault !== undefined) throw new KvorumError("internal", `Bad request: ${fault}`);
-    return buildSidecarDefinition(asked, this.#options.local.services(), this.#options.sidecarPorts);
+    const error = validateSidecar(raw);
+    if (error !== undefined) throw new KvorumError("internal", `Bad request: ${error}`);
+    return buildSidecarDefinition(requested, this.#options.local.services(), this.#options.sidecarPorts);
   }
 
   /**

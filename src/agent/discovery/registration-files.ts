@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import type { Files, Logger } from "../../lib/platform/index.ts";
-import { eachAtOnce } from "../../lib/util/at-once.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { mapConcurrently } from "../../lib/util/map-concurrently.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, writeJson } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
 import {
@@ -176,7 +176,7 @@ export class RegistrationFiles {
   async #load<T>(folder: string, decode: (stored: JsonObject) => T): Promise<readonly T[]> {
     if (this.#dataDir === "") return [];
     const names = (await this.#files.list(`${this.#dataDir}/${folder}`)).filter((name) => /^[0-9a-f]{64}$/.test(name));
-    const found = await eachAtOnce(names, REGISTRATION_FILE_CONCURRENCY, async (name): Promise<readonly T[]> => {
+    const found = await mapConcurrently(names, REGISTRATION_FILE_CONCURRENCY, async (name): Promise<readonly T[]> => {
       const path = `${this.#dataDir}/${folder}/${name}`;
       const bytes = await this.#files.read(path);
       if (bytes === undefined) return [];
@@ -186,7 +186,7 @@ export class RegistrationFiles {
         if (!isJsonObject(value)) throw new Error("expected a JSON object");
         return [decode(value)];
       } catch (error) {
-        this.#logger.warn("Failed to restore registration file, ignoring it", { file: path, error: messageOf(error) });
+        this.#logger.warn("Failed to restore registration file, ignoring it", { file: path, error: getErrorMessage(error) });
         return [];
       }
     });

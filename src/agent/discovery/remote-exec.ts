@@ -1,7 +1,7 @@
 import { posix } from "node:path";
 import type { Clock, Logger, Processes } from "../../lib/platform/index.ts";
 import { byteStringToUtf8, utf8ToByteString } from "../../lib/util/byte-string.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
 import { parseWholeJson } from "../../lib/util/json-parse.ts";
 import { Scope } from "../../lib/util/scope.ts";
@@ -52,7 +52,7 @@ export class RemoteExec implements AsyncDisposable {
 
   constructor(options: RemoteExecOptions) {
     this.#options = options;
-    this.#scope = new Scope((_name, error) => options.logger.error("Remote exec failed", { error: messageOf(error) }));
+    this.#scope = new Scope((_name, error) => options.logger.error("Remote exec failed", { error: getErrorMessage(error) }));
   }
 
   /** Handles an exec event. Logs and drops it if it is malformed or too many jobs are running. */

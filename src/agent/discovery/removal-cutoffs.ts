@@ -1,5 +1,5 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { HEEDS_NO_REMOVAL, type RemovalCutoffs, type Removed } from "../../model/index.ts";
+import { IGNORE_REMOVALS_CUTOFF, type RemovalCutoffs, type RemovedCatalogIds } from "../../model/index.ts";
 
 interface CutoffEntry {
   readonly heeds: number;
@@ -7,7 +7,7 @@ interface CutoffEntry {
 }
 
 /** The result to assume when a registration response lists no removals. */
-export const NOTHING_REMOVED: Removed = { services: [], checks: [] };
+export const NOTHING_REMOVED: RemovedCatalogIds = { services: [], checks: [] };
 
 /**
  * Returns the removal cutoffs to send with a registration, or `undefined` if no removal can apply
@@ -15,8 +15,8 @@ export const NOTHING_REMOVED: Removed = { services: [], checks: [] };
  */
 export function buildRemovalCutoffs(service: CutoffEntry | undefined, checks: readonly CutoffEntry[]): RemovalCutoffs | undefined {
   const registered = { service: service?.registeredAt ?? 0, checks: checks.map(({ registeredAt }) => registeredAt) };
-  const heeds = { service: service?.heeds ?? HEEDS_NO_REMOVAL, checks: checks.map((check) => check.heeds), registered };
-  return heeds.service === HEEDS_NO_REMOVAL && heeds.checks.every((cutoff) => cutoff === HEEDS_NO_REMOVAL) ? undefined : heeds;
+  const heeds = { service: service?.heeds ?? IGNORE_REMOVALS_CUTOFF, checks: checks.map((check) => check.heeds), registered };
+  return heeds.service === IGNORE_REMOVALS_CUTOFF && heeds.checks.every((cutoff) => cutoff === IGNORE_REMOVALS_CUTOFF) ? undefined : heeds;
 }
 
 /**

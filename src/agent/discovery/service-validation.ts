@@ -1,5 +1,5 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { type CheckDefinition, isAnyAddress, listed, metaFault, type ServiceDefinition, serviceFaults, weightsFault } from "../../model/index.ts";
+import { type CheckDefinition, isAnyAddress, formatErrorList, getServiceMetaError, type ServiceDefinition, getMeshServiceErrors, getWeightsError } from "../../model/index.ts";
 import { isCheckStatus, validateCheckDefinition } from "./checks/kind.ts";
 import { InvalidCheckError } from "./definition-errors.ts";
 
@@ -12,9 +12,9 @@ const INVALID_STATUS_MESSAGE = "Status for checks must 'passing', 'warning', 'cr
 export function validateService(service: ServiceDefinition): void {
   if (service.name === "") throw new BadRequestError("Missing service name");
   if (isAnyAddress(service.address)) throw new BadRequestError("Invalid service address");
-  throwIfInvalid("Invalid Weights: ", weightsFault(service.weights));
-  throwIfInvalid("Invalid Service Meta: ", metaFault(service.meta, service.kind));
-  throwIfInvalid("", listed(serviceFaults(service)));
+  throwIfInvalid("Invalid Weights: ", getWeightsError(service.weights));
+  throwIfInvalid("Invalid Service Meta: ", getServiceMetaError(service.meta, service.kind));
+  throwIfInvalid("", formatErrorList(getMeshServiceErrors(service)));
   for (const check of service.checks) assertValidCheck(check);
   for (const { status } of service.checks) if (status !== "" && !isCheckStatus(status)) throw new BadRequestError(INVALID_STATUS_MESSAGE);
 }
@@ -27,7 +27,7 @@ export function validateSidecar(sidecar: ServiceDefinition): string | undefined 
   const check = sidecar.checks.map(validateCheckDefinition).find((each) => each !== undefined);
   if (check !== undefined) return `Invalid check in sidecar_service: ${check}`;
   if (sidecar.checks.some(({ status }) => status !== "" && !isCheckStatus(status))) return INVALID_STATUS_MESSAGE;
-  const meta = metaFault(sidecar.meta, sidecar.kind);
+  const meta = getServiceMetaError(sidecar.meta, sidecar.kind);
   return meta === undefined ? undefined : `Invalid SidecarService: ${meta}`;
 }
 

@@ -1,5 +1,5 @@
 import type { Clock, MonotonicMs } from "../../lib/platform/index.ts";
-import { eachAtOnce } from "../../lib/util/at-once.ts";
+import { mapConcurrently } from "../../lib/util/map-concurrently.ts";
 import { REGISTRATION_FILE_CONCURRENCY, STATE_FILE_TTL_DIVISOR } from "./limits.ts";
 import type { RegistrationFiles } from "./registration-files.ts";
 
@@ -62,7 +62,7 @@ export class TtlReports implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     const [now, wall] = [this.#clock.now(), this.#clock.wall()];
-    await eachAtOnce([...this.#last], REGISTRATION_FILE_CONCURRENCY, ([checkId, { status, output, ttlMs, at }]) =>
+    await mapConcurrently([...this.#last], REGISTRATION_FILE_CONCURRENCY, ([checkId, { status, output, ttlMs, at }]) =>
       this.#registrationFiles.saveReport({ checkId, status, output, expires: wall + ttlMs - (now - at) }),
     );
   }

@@ -1,6 +1,6 @@
 import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
-import { passBugs, unreachable } from "../../lib/util/assert.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug, unreachable } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { TaskState, TaskStatus } from "../../model/index.ts";
 import { formatExitError, isTransient } from "./errors.ts";
 import { toTaskInstance } from "./instance.ts";
@@ -201,8 +201,8 @@ export class TaskController {
     this.#registered = false;
     const { registrations, clock, logger } = this.#options;
     const deregistered = registrations.deregister(this.#work.task.id).catch((error: unknown) => {
-      passBugs(error);
-      logger.warn("Failed to deregister a task; will retry", { task: this.#work.task.id, error: messageOf(error) });
+      crashOnBug(error);
+      logger.warn("Failed to deregister a task; will retry", { task: this.#work.task.id, error: getErrorMessage(error) });
     });
     await new Promise<void>((resolve, reject) => {
       const timer = clock.after(DEREGISTER_TIMEOUT_MS, resolve);
@@ -219,13 +219,13 @@ export class TaskController {
 
   async #fail(error: unknown): Promise<void> {
     const { state } = this.#status;
-    this.#options.logger.warn("Task failed", { task: this.#work.task.id, state, error: messageOf(error) });
+    this.#options.logger.warn("Task failed", { task: this.#work.task.id, state, error: getErrorMessage(error) });
     await this.#deregister();
-    this.#transition(state === "starting" || state === "running" ? "failed" : "rejected", { error: messageOf(error) });
+    this.#transition(state === "starting" || state === "running" ? "failed" : "rejected", { error: getErrorMessage(error) });
   }
 
   async #backOff(error: unknown, signal: AbortSignal): Promise<void> {
-    this.#options.logger.debug("Retrying a task step", { task: this.#work.task.id, state: this.#status.state, error: messageOf(error) });
+    this.#options.logger.debug("Retrying a task step", { task: this.#work.task.id, state: this.#status.state, error: getErrorMessage(error) });
     await pause(this.#options.clock, this.#retryMs, signal);
     this.#retryMs = Math.min(2 * this.#retryMs, RETRY_MAX_MS);
   }

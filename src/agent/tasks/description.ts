@@ -1,7 +1,7 @@
 import { type Clock, type Logger, type Machine, pause } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { GenericResource, Labels, MissingCapabilities, NodeDescription } from "../../model/index.ts";
@@ -65,8 +65,8 @@ export class NodeDescriber {
       this.#resolveFirst();
       return true;
     } catch (error) {
-      passBugs(error);
-      this.#options.logger.warn("Failed to describe this node; retrying", { error: messageOf(error) });
+      crashOnBug(error);
+      this.#options.logger.warn("Failed to describe this node; retrying", { error: getErrorMessage(error) });
       return false;
     }
   }

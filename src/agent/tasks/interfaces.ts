@@ -1,5 +1,5 @@
 import type { JsonObject } from "../../lib/util/json.ts";
-import type { Assignments, LogLine, MissingCapabilities, NetworkRow, NodeReport, PortConfig, Read, TaskLogOptions, TaskRow } from "../../model/index.ts";
+import type { Assignments, LogLine, MissingCapabilities, NetworkRow, NodeReport, PortConfig, ReadResponse, TaskLogOptions, TaskRow } from "../../model/index.ts";
 
 /** The server API that the task runner uses. */
 export interface RunnerClient {
@@ -7,7 +7,7 @@ export interface RunnerClient {
    * Long-polls this node's assignments. Resolves when the index exceeds `minIndex`, or after a few
    * minutes with the current state. Never returns stale state. Rejects if no server is reachable.
    */
-  assignments(minIndex: number, signal: AbortSignal): Promise<Read<Assignments>>;
+  assignments(minIndex: number, signal: AbortSignal): Promise<ReadResponse<Assignments>>;
   /** Sends a status report. `known` is false if this node is not in the cluster. */
   report(report: NodeReport): Promise<{ readonly known: boolean }>;
 }

@@ -1,5 +1,5 @@
 import type { PrivateFiles } from "../../lib/platform/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { type ContainerSpec, expandPayload } from "../../model/index.ts";
 import { TaskError } from "./errors.ts";
 import type { ExpandedSpec } from "./expand-spec.ts";
@@ -86,7 +86,7 @@ export class TaskFiles {
         try {
           bytes = Buffer.from(expandPayload(bytes.toString("utf8"), quoting));
         } catch (error) {
-          throw new TaskError(`unable to get ${kind} from ${kind} store: failed to expand templated ${kind} ${id}: ${messageOf(error)}`, { cause: error });
+          throw new TaskError(`unable to get ${kind} from ${kind} store: failed to expand templated ${kind} ${id}: ${getErrorMessage(error)}`, { cause: error });
         }
       }
       const attributes = { mode: payload.mode & 0o777, uid: parseNumericId(payload.uid), gid: parseNumericId(payload.gid) };

@@ -1,5 +1,5 @@
 import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeDescription, TaskStatus } from "../../model/index.ts";
 import type { RunnerClient } from "./interfaces.ts";
 import { INTERMEDIATE_STATE_DELAY_MS, REPORT_MAX_STATUSES, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
@@ -72,7 +72,7 @@ export class Reporter {
         for (const [taskId, status] of statuses) if (this.#statuses.get(taskId) === status) this.#statuses.delete(taskId);
         waitMs = RETRY_MIN_MS;
       } catch (error) {
-        logger.debug("Failed to report to the servers; retrying", { tasks: statuses.length, error: messageOf(error) });
+        logger.debug("Failed to report to the servers; retrying", { tasks: statuses.length, error: getErrorMessage(error) });
         await pause(clock, waitMs, signal);
         waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
       }

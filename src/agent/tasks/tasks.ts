@@ -1,9 +1,9 @@
 import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
 import { unlessAborted } from "../../lib/util/abort.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
-import { type Assignments, type TaskRow, type TaskStatus, usedBy } from "../../model/index.ts";
+import { type Assignments, type TaskRow, type TaskStatus, getTaskDependencyIds } from "../../model/index.ts";
 import { TaskController } from "./controller.ts";
 import { isTransient } from "./errors.ts";
 import type { Driver, Registrations, RunnerClient, TaskAssignment } from "./interfaces.ts";
@@ -115,7 +115,7 @@ export class TaskManager {
         if (isFirst) this.reconcile();
       } catch (error) {
         if (signal.aborted) return;
-        logger.debug("Failed to fetch task assignments; retrying", { error: messageOf(error) });
+        logger.debug("Failed to fetch task assignments; retrying", { error: getErrorMessage(error) });
         await pause(clock, waitMs, signal);
         waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
       }
@@ -140,7 +140,7 @@ export class TaskManager {
     }
     for (const id of delta?.removed ?? this.#listUnassigned(tasks)) void this.#remove(id);
     this.#hasAssignments = true;
-    if (delta === undefined || networks.length + this.#usedNetworks.size > 0) this.#usedNetworks = usedBy(tasks).networks;
+    if (delta === undefined || networks.length + this.#usedNetworks.size > 0) this.#usedNetworks = getTaskDependencyIds(tasks).networks;
     this.#keepNetworks();
   }
 
@@ -152,8 +152,8 @@ export class TaskManager {
   #keepNetworks(): void {
     for (const driver of this.#options.drivers) {
       driver.keepNetworks(this.#usedNetworks).catch((error: unknown) => {
-        passBugs(error);
-        if (!isTransient(error)) this.#options.logger.warn("Cannot remove a network", { error: messageOf(error) });
+        crashOnBug(error);
+        if (!isTransient(error)) this.#options.logger.warn("Cannot remove a network", { error: getErrorMessage(error) });
       });
     }
   }
@@ -167,8 +167,8 @@ export class TaskManager {
     const waitForSlot = (signal: AbortSignal): Promise<void> => this.#waitForSlot(work.task, driver, signal);
     const controller = new TaskController(work, { clock, logger, registrations, driver, onStatus, waitForSlot, isInherited: !this.#hasAssignments });
     const ended = controller.run().catch((error: unknown) => {
-      passBugs(error);
-      logger.error("Stopped watching a task", { task: id, error: messageOf(error) });
+      crashOnBug(error);
+      logger.error("Stopped watching a task", { task: id, error: getErrorMessage(error) });
     });
     this.#running.set(id, { controller, ended });
   }
@@ -233,9 +233,9 @@ export class TaskManager {
   }
 
   #logFailure(action: string, error: unknown): void {
-    passBugs(error);
+    crashOnBug(error);
     // The engine monitor logs an outage once.
-    this.#options.logger[isTransient(error) ? "debug" : "warn"](`Cannot ${action} yet`, { error: messageOf(error) });
+    this.#options.logger[isTransient(error) ? "debug" : "warn"](`Cannot ${action} yet`, { error: getErrorMessage(error) });
   }
 
   async #detachAll(): Promise<void> {

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Files, Logger } from "../../lib/platform/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonObject, writeJson } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
 import type { WatchCheckpoint } from "./core/index.ts";
@@ -44,7 +44,7 @@ export class WatchCheckpointStore {
       await this.#files.makeFolder(this.#directory);
       await this.#files.replace(`${this.#directory}/${name}`, Buffer.from(`${writeJson({ Digest: seen.digest, Event: seen.event })}\n`));
     } catch (error) {
-      this.#logger.warn("Cannot store the state of a watch: it will fire once more after a restart", { error: messageOf(error) });
+      this.#logger.warn("Cannot store the state of a watch: it will fire once more after a restart", { error: getErrorMessage(error) });
     }
   }
 
@@ -68,7 +68,7 @@ export class WatchCheckpointStore {
         if (!isJsonObject(stored) || typeof stored["Digest"] !== "string" || typeof stored["Event"] !== "string") throw new Error("invalid watch state format");
         this.#seen.set(name, { digest: stored["Digest"], event: stored["Event"] });
       } catch (error) {
-        this.#logger.warn("Cannot read the state of a watch: it will fire once more", { file: path, error: messageOf(error) });
+        this.#logger.warn("Cannot read the state of a watch: it will fire once more", { file: path, error: getErrorMessage(error) });
       }
     }
   }

@@ -1,5 +1,5 @@
-import type { KeptOutput, Logger, Processes, WebClient } from "../../lib/platform/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import type { OutputTail, Logger, Processes, WebClient } from "../../lib/platform/index.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Handler } from "./definition.ts";
 import { HANDLER_OUTPUT_BYTES } from "./limits.ts";
 import type { Change } from "./run.ts";
@@ -39,7 +39,7 @@ async function runProgram(
     else if (exitCode !== 0 && !signal.aborted) failed(exitCode === undefined ? "it was terminated by a signal" : `exit status ${exitCode}`);
     logger.debug("Watch handler output", { watch_handler: name, output: formatOutput(output) });
   } catch (error) {
-    failed(messageOf(error));
+    failed(getErrorMessage(error));
   }
 }
 
@@ -71,12 +71,12 @@ async function callHttpHandler(
     if (response.status >= 200 && response.status < 300) logger.trace("HTTP watch handler succeeded", fields);
     else logger.error("HTTP watch handler failed with output", fields);
   } catch (error) {
-    if (!signal.aborted) logger.error("Failed to invoke http watch handler", { watch: url, error: messageOf(error) });
+    if (!signal.aborted) logger.error("Failed to invoke http watch handler", { watch: url, error: getErrorMessage(error) });
   }
 }
 
 /** Formats the captured end of the output, noting any truncation. */
-function formatOutput({ kept, totalBytes }: KeptOutput): string {
+function formatOutput({ kept, totalBytes }: OutputTail): string {
   const text = kept.toString("utf8");
   return totalBytes > kept.length ? `Captured ${kept.length} of ${totalBytes} bytes\n...\n${text}` : text;
 }

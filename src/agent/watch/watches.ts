@@ -1,6 +1,6 @@
 import { type Clock, type Files, type Logger, type Processes, pause, type WebClient } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { Slots } from "../../lib/util/slots.ts";
 import { computeWatchDigest, WatchCheckpointStore } from "./checkpoint-store.ts";
 import { WatchCore } from "./core/index.ts";
@@ -74,8 +74,8 @@ export class Watches implements AsyncDisposable {
     if (watch.usesDeprecatedHandler) logger.warn("The 'handler' field of a watch is deprecated; use 'args' instead", { type: watch.plan.type });
     const stop = new AbortController();
     const ended = this.#run(watch, stop.signal).catch((error: unknown) => {
-      passBugs(error);
-      logger.error("Watch ended unexpectedly", { type: watch.plan.type, error: messageOf(error) });
+      crashOnBug(error);
+      logger.error("Watch ended unexpectedly", { type: watch.plan.type, error: getErrorMessage(error) });
     });
     this.#running.set(watch.id, { stop, ended });
   }
@@ -93,7 +93,7 @@ export class Watches implements AsyncDisposable {
     const dependencies = { processes: platform.processes, web: platform.web, logger };
     const core = new WatchCore({ plan, digest: computeWatchDigest, seen: this.#checkpoints.seen(id), fireAtStart });
     const inSlot = this.#slots.owner();
-    const ports: WatchDeps = {
+    const deps: WatchDeps = {
       ask: client.ask,
       handle: async (change) => {
         await inSlot(async () => (signal.aborted ? undefined : runHandler(handler, change, dependencies, signal)));
@@ -103,6 +103,6 @@ export class Watches implements AsyncDisposable {
       pause: (ms) => pause(platform.clock, ms, signal),
       failed: (error, retryInMs) => logger.error("Watch errored", { type: plan.type, error: error.message, retry: `${retryInMs / 1000}s` }),
     };
-    await runWatch(core, plan.question, ports, signal);
+    await runWatch(core, plan.question, deps, signal);
   }
 }

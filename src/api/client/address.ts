@@ -1,13 +1,13 @@
-import { bracketed } from "../../lib/util/bare-ipv6.ts";
+import { bracketIpv6Host } from "../../lib/util/bare-ipv6.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 
-/** Where an agent answers: by TCP or on a unix socket. */
+/** The address of an agent's HTTP API: a TCP address or a Unix socket. */
 export type Endpoint =
   | {
       readonly kind: "tcp";
       readonly host: string;
-      readonly port: number /** By https. */;
-      readonly secure: boolean /** As it stands in URLs. */;
+      readonly port: number /** True for HTTPS. */;
+      readonly secure: boolean /** Scheme, host and port, as written in URLs. */;
       readonly origin: string;
       readonly basePath: string;
     }
@@ -16,8 +16,9 @@ export type Endpoint =
 const DEFAULT_PORTS = { http: 80, https: 443 } as const;
 
 /**
- * Reads what `-http-addr` and `CONSUL_HTTP_ADDR` may hold: `host:port`, `http://host:port/base`, `https://…`, `unix:///path`. `ssl`: https where no
- * scheme is said. Throws `KvorumError` for anything else.
+ * Parses a value of `-http-addr` or `CONSUL_HTTP_ADDR`: `host:port`, `http://host:port/base`,
+ * `https://…` or `unix:///path`. If `ssl` is set, the scheme defaults to HTTPS. Throws
+ * `KvorumError` for any other format.
  */
 export function parseEndpoint(text: string, ssl = false): Endpoint {
   const scheme = /^([a-z][a-z0-9+.-]*):\/\//i.exec(text)?.[1]?.toLowerCase();
@@ -26,10 +27,10 @@ export function parseEndpoint(text: string, ssl = false): Endpoint {
   const protocol = scheme ?? (ssl ? "https" : "http");
   const rest = scheme === undefined ? text : text.slice(`${scheme}://`.length);
   const slash = rest.indexOf("/");
-  const authority = bracketed(slash < 0 ? rest : rest.slice(0, slash));
+  const authority = bracketIpv6Host(slash < 0 ? rest : rest.slice(0, slash));
   const basePath = slash < 0 ? "" : rest.slice(slash).replace(/\/+$/, "");
   const match = /^(\[[^\]]+\]|[^:]*)(?::(\d+))?$/.exec(authority);
-  if (match === null) throw new KvorumError("config", `Cannot read the address "${text}": it is neither host:port nor a URL`);
+  if (match === null) throw new KvorumError("config", `Invalid address "${text}": it is neither host:port nor a URL`);
   const host = match[1] === "" || match[1] === undefined ? "127.0.0.1" : match[1];
   const port = match[2] === undefined ? DEFAULT_PORTS[protocol] : Number(match[2]);
   return { kind: "tcp", host: host.replace(/^\[|\]$/g, ""), port, secure: protocol === "https", origin: `${protocol}://${authority}`, basePath };

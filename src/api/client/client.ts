@@ -5,36 +5,36 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { parseWholeJson } from "../../lib/util/json-parse.ts";
 import { type Endpoint, parseEndpoint } from "./address.ts";
-import { DialAgent, type TlsClientOptions, tlsIdentityOf } from "./dial-agent.ts";
+import { DialAgent, type TlsClientOptions, toTlsDialOptions } from "./dial-agent.ts";
 import { StatusError, transportError } from "./errors.ts";
-import { maxAnswerBytes, maxErrorTextChars } from "./limits.ts";
+import { MAX_CLIENT_RESPONSE_BYTES, MAX_ERROR_TEXT_CHARS } from "./limits.ts";
 
 export type { TlsClientOptions };
 
 export interface ClientOptions {
-  /** As `-http-addr`; `127.0.0.1:8500` when not given. */
+  /** Same format as `-http-addr`. Defaults to `127.0.0.1:8500`. */
   readonly address?: string;
-  /** Asks by https where the address has no scheme. */
+  /** Uses HTTPS if the address has no scheme. */
   readonly ssl?: boolean;
-  /** For https. */
+  /** TLS options for HTTPS connections. */
   readonly tls?: TlsClientOptions;
   readonly token?: string;
-  /** `user:password` for basic authentication of something in between. */
+  /** HTTP basic authentication credentials (`user:password`), for example for a reverse proxy. */
   readonly auth?: string;
   readonly datacenter?: string;
-  /** Reads say `stale`. */
+  /** Adds the `stale` parameter to reads. */
   readonly stale?: boolean;
 }
 
-/** A list stands for a parameter that is given several times. */
+/** Query parameters. An array value repeats the parameter. */
 export type Query = Readonly<Record<string, string | number | bigint | boolean | readonly string[] | undefined>>;
 
 export interface CallOptions {
   readonly query?: Query;
   readonly body?: Uint8Array | string | AsyncIterable<Uint8Array>;
-  /** Beside those that every call has. */
+  /** Headers to send in addition to the default ones. */
   readonly headers?: Readonly<Record<string, string>>;
-  /** Milliseconds for the whole call; no end when not given. */
+  /** Timeout for the entire request. By default there is no timeout. */
   readonly timeoutMs?: number;
   readonly signal?: AbortSignal;
 }
@@ -45,50 +45,59 @@ export interface Answer {
   readonly body: Buffer;
 }
 
-/** Asks one agent by HTTP. Connections are kept for the life of the client, and do not keep the process alive. */
+/**
+ * HTTP client for one agent. Connections are reused for the lifetime of the client and do not keep
+ * the process alive.
+ */
 export class Client implements Disposable {
   readonly endpoint: Endpoint;
   readonly #options: ClientOptions;
   readonly #agent: Agent;
 
-  /** Throws `KvorumError` with code `config` for an address it cannot use. */
+  /** Throws `KvorumError` with code `config` if the address is invalid. */
   constructor(options: ClientOptions = {}) {
     this.#options = options;
     this.endpoint = parseEndpoint(options.address ?? "127.0.0.1:8500", options.ssl);
     const { endpoint } = this;
-    this.#agent = endpoint.kind === "unix" ? new Agent({ keepAlive: true }) : new DialAgent(endpoint, tlsIdentityOf(options.tls));
+    this.#agent = endpoint.kind === "unix" ? new Agent({ keepAlive: true }) : new DialAgent(endpoint, toTlsDialOptions(options.tls));
   }
 
   [Symbol.dispose](): void {
     this.#agent.destroy();
   }
 
-  /** Another client that asks the same agent with this access token. */
+  /** Returns a new client for the same agent that uses the given ACL token. */
   withToken(token: string): Client {
     return new Client({ ...this.#options, token });
   }
 
-  /** Asks and gives the whole answer, whatever its status. Rejects with `TransportError`. */
+  /**
+   * Sends a request and returns the buffered response, regardless of its status. Rejects with
+   * `TransportError`.
+   */
   async call(method: string, path: string, options: CallOptions = {}): Promise<Answer> {
     const message = await this.open(method, path, options);
     return { status: message.statusCode ?? 0, headers: message.headers, body: await this.#body(message, { method, path, options }) };
   }
 
-  /** As `call`, but anything else than 200 is a `StatusError`. */
+  /** Like `call`, but throws `StatusError` unless the status is 200. */
   async ask(method: string, path: string, options: CallOptions = {}): Promise<Answer> {
-    const answer = await this.call(method, path, options);
-    if (answer.status !== 200) throw statusError(answer);
-    return answer;
+    const response = await this.call(method, path, options);
+    if (response.status !== 200) throw statusError(response);
+    return response;
   }
 
-  /** As `ask`, and reads the body as JSON; whole numbers beyond 2^53 are `bigint`s. */
+  /** Like `ask`, but parses the body as JSON. Integers above 2^53 become `bigint`s. */
   async json(method: string, path: string, options: CallOptions = {}): Promise<JsonValue> {
     return parseWholeJson((await this.ask(method, path, options)).body.toString("utf8"));
   }
 
-  /** Asks and gives the answer as a stream once its head is there. The reader must read it to its end, or destroy it. */
-  open(method: string, asked: string, options: CallOptions = {}): Promise<IncomingMessage> {
-    const url = this.#url(asked, options.query);
+  /**
+   * Sends a request and returns the response stream as soon as the headers arrive. The caller must
+   * consume or destroy the stream.
+   */
+  open(method: string, requestPath: string, options: CallOptions = {}): Promise<IncomingMessage> {
+    const url = this.#url(requestPath, options.query);
     const { endpoint } = this;
     const path = endpoint.basePath + url;
     return new Promise((resolve, reject) => {
@@ -99,10 +108,10 @@ export class Client implements Disposable {
         agent: this.#agent,
         headers: { ...this.#headers(options.body), ...options.headers, ...proxy?.headers },
         ...(endpoint.kind === "unix" ? { socketPath: endpoint.path } : { host: endpoint.host, port: endpoint.port, defaultPort: endpoint.secure ? 443 : 80 }),
-        ...signalOf(options),
+        ...buildSignalOption(options),
       });
       sent.on("response", resolve);
-      sent.on("error", (error) => reject(transportError(error, { method, url: this.#shown(url), endpoint })));
+      sent.on("error", (error) => reject(transportError(error, { method, url: this.#displayUrl(url), endpoint })));
       sendBody(sent, options.body).catch((error: unknown) => sent.destroy(error instanceof Error ? error : new Error(String(error))));
     });
   }
@@ -111,12 +120,12 @@ export class Client implements Disposable {
     message: IncomingMessage,
     { method, path, options }: { readonly method: string; readonly path: string; readonly options: CallOptions },
   ): Promise<Buffer> {
-    const tooLarge = (): Error => new KvorumError("too-large", `The answer to ${method} ${path} is larger than ${maxAnswerBytes} bytes`);
+    const tooLarge = (): Error => new KvorumError("too-large", `The response to ${method} ${path} is larger than ${MAX_CLIENT_RESPONSE_BYTES} bytes`);
     try {
-      return await collectBytes(message, maxAnswerBytes, tooLarge);
+      return await collectBytes(message, MAX_CLIENT_RESPONSE_BYTES, tooLarge);
     } catch (error) {
       if (error instanceof KvorumError) throw error;
-      throw transportError(error, { method, url: this.#shown(this.#url(path, options.query)), endpoint: this.endpoint });
+      throw transportError(error, { method, url: this.#displayUrl(this.#url(path, options.query)), endpoint: this.endpoint });
     }
   }
 
@@ -130,8 +139,8 @@ export class Client implements Disposable {
     return parts.length === 0 ? path : `${path}?${parts.join("&")}`;
   }
 
-  /** The URL as errors show it. */
-  #shown(url: string): string {
+  /** Returns the full URL for error messages. */
+  #displayUrl(url: string): string {
     return this.endpoint.origin + this.endpoint.basePath + url;
   }
 
@@ -144,18 +153,21 @@ export class Client implements Disposable {
     return headers;
   }
 
-  /** What a read adds to its query. */
+  /** Query parameters to add to every read. */
   get readQuery(): Query {
     return this.#options.stale ? { stale: true } : {};
   }
 }
 
-/** The error for an answer that was not wanted. */
+/** Creates the error for an unexpected response status. */
 export function statusError({ status, body, headers = {} }: Pick<Answer, "status" | "body"> & Partial<Answer>): StatusError {
-  return new StatusError(status, body.toString("utf8").slice(0, maxErrorTextChars), missingPermission(headers));
+  return new StatusError(status, body.toString("utf8").slice(0, MAX_ERROR_TEXT_CHARS), missingPermission(headers));
 }
 
-/** Which permission a token did not have, such as `host: write, token 7c5a…`; empty where nothing is said of it. */
+/**
+ * Returns the permission that the token lacked, such as `host: write, token 7c5a…`, or an empty
+ * string if the response does not report one.
+ */
 export function missingPermission(headers: Answer["headers"]): string {
   return String(headers["x-kvorum-missing-permission"] ?? "");
 }
@@ -164,7 +176,7 @@ function isList(value: Query[string]): value is readonly string[] {
   return Array.isArray(value);
 }
 
-function signalOf({ timeoutMs, signal }: CallOptions): { readonly signal?: AbortSignal } {
+function buildSignalOption({ timeoutMs, signal }: CallOptions): { readonly signal?: AbortSignal } {
   const signals = [...(signal === undefined ? [] : [signal]), ...(timeoutMs === undefined ? [] : [createTimeoutSignal(timeoutMs)])];
   if (signals.length === 0) return {};
   return { signal: AbortSignal.any(signals) };
@@ -177,13 +189,13 @@ async function sendBody(sent: ClientRequest, body: CallOptions["body"]): Promise
   }
   for await (const chunk of body) {
     if (sent.destroyed) return;
-    if (!sent.write(chunk)) await drained(sent);
+    if (!sent.write(chunk)) await waitForDrain(sent);
   }
   sent.end();
 }
 
-/** Resolves when there is room for more, or nobody who would take it. */
-function drained(sent: ClientRequest): Promise<void> {
+/** Resolves when the request stream drains or closes. */
+function waitForDrain(sent: ClientRequest): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {
       sent.off("drain", done).off("close", done);

@@ -2,32 +2,35 @@ import { Agent } from "node:http";
 import { Duplex } from "node:stream";
 import { createTimeoutSignal, dialUrl, proxyCredentials, proxyFor, type TlsIdentity } from "../../lib/platform/dial/index.ts";
 import type { Endpoint } from "./address.ts";
-import { connectTimeoutMs } from "./limits.ts";
+import { CONNECT_TIMEOUT_MS } from "./limits.ts";
 
-/** Whom a client believes by https, and what it shows of itself. In PEM. */
+/** The CAs that an HTTPS client trusts and its client certificate, in PEM format. */
 export interface TlsClientOptions {
-  /** Authorities; those of the system when there are none. */
+  /** Trusted CA certificates. If empty, the system CAs are used. */
   readonly authorities: readonly Uint8Array[];
   readonly cert?: Uint8Array;
   readonly key?: Uint8Array;
-  /** The name that the certificate must have, in place of the address's own. */
+  /** Name to verify the server certificate against, instead of the host in the address. */
   readonly serverName?: string;
-  /** Believes any certificate. */
+  /** Disables verification of the server certificate. */
   readonly skipVerify?: boolean;
 }
 
-/** Goes with an error, where nobody looks at it. */
+/** Placeholder that is passed to the connection callback along with an error. It is never used. */
 const NO_SOCKET = new Duplex();
 
-/** Keeps connections to one agent. They are made as Go's client makes them: names, several addresses, authorities of the system, proxies of the environment. */
+/**
+ * Connection pool for one agent. Dials like Go's HTTP client: it resolves host names, tries
+ * multiple addresses, and uses the system CAs and the proxy environment variables.
+ */
 export class DialAgent extends Agent {
-  /** Set when requests go to a proxy, which wants the whole URL and may want to know who asks. */
+  /** Set if requests go through a proxy, which needs absolute URLs and may require credentials. */
   readonly proxy: { readonly origin: string; readonly headers: Readonly<Record<string, string>> } | undefined;
   readonly #url: URL;
   readonly #identity: TlsIdentity | undefined;
   readonly #skipVerify: boolean;
 
-  constructor({ host, port, secure }: Endpoint & { readonly kind: "tcp" }, { identity, skipVerify }: Identity) {
+  constructor({ host, port, secure }: Endpoint & { readonly kind: "tcp" }, { identity, skipVerify }: TlsDialOptions) {
     super({ keepAlive: true });
     this.#url = new URL(`${secure ? "https" : "http"}://${host.includes(":") ? `[${host}]` : host}:${port}`);
     this.#identity = identity;
@@ -38,23 +41,23 @@ export class DialAgent extends Agent {
     this.proxy = { origin: this.#url.origin, headers: credentials === undefined ? {} : { "proxy-authorization": credentials } };
   }
 
-  /** Node's own name for what makes a connection; it takes the socket by the callback. */
+  /** Overrides Node's connection factory. The socket is delivered through the callback. */
   override createConnection(_options: unknown, done?: (error: Error | null, socket: Duplex) => void): undefined {
-    const patience = { timeoutMs: connectTimeoutMs, signal: createTimeoutSignal(connectTimeoutMs) };
-    dialUrl(this.#url, { identity: this.#identity, skipVerify: this.#skipVerify }, patience).then(
+    const deadline = { timeoutMs: CONNECT_TIMEOUT_MS, signal: createTimeoutSignal(CONNECT_TIMEOUT_MS) };
+    dialUrl(this.#url, { identity: this.#identity, skipVerify: this.#skipVerify }, deadline).then(
       ({ socket }) => done?.(null, socket.setNoDelay(true)),
       (error: Error) => done?.(error, NO_SOCKET),
     );
   }
 }
 
-interface Identity {
+interface TlsDialOptions {
   readonly identity: TlsIdentity | undefined;
   readonly skipVerify: boolean;
 }
 
-/** What a client wants by https, as it is dialled. */
-export function tlsIdentityOf({ authorities, cert, key, serverName = "", skipVerify = false }: TlsClientOptions = { authorities: [] }): Identity {
+/** Converts the client's TLS options to the form that the dialer expects. */
+export function toTlsDialOptions({ authorities, cert, key, serverName = "", skipVerify = false }: TlsClientOptions = { authorities: [] }): TlsDialOptions {
   const own = cert === undefined || key === undefined ? undefined : { cert, key };
   return { identity: { authorities, own, serverName }, skipVerify };
 }

@@ -2,21 +2,21 @@ import type { ClientOptions } from "./client.ts";
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/** A variable under our own name, else under Consul's: `KVORUM_HTTP_ADDR` before `CONSUL_HTTP_ADDR`. Empty counts as not set. */
-export function variable(env: Environment, name: string): string | undefined {
+/** Returns `KVORUM_<name>`, falling back to `CONSUL_<name>`. An empty value counts as unset. */
+export function getEnvVariable(env: Environment, name: string): string | undefined {
   const own = env[`KVORUM_${name}`];
   if (own !== undefined && own !== "") return own;
   const consul = env[`CONSUL_${name}`];
   return consul === undefined || consul === "" ? undefined : consul;
 }
 
-/** What the environment says about which agent to ask and how. Consul docs, environment variables of the commands. */
+/** Reads client options from the same environment variables as the Consul CLI. */
 export function clientOptionsOf(env: Environment): Omit<ClientOptions, "tls"> & { readonly tokenFile?: string } {
-  const address = variable(env, "HTTP_ADDR");
-  const token = variable(env, "HTTP_TOKEN");
-  const tokenFile = variable(env, "HTTP_TOKEN_FILE");
-  const auth = variable(env, "HTTP_AUTH");
-  const ssl = variable(env, "HTTP_SSL");
+  const address = getEnvVariable(env, "HTTP_ADDR");
+  const token = getEnvVariable(env, "HTTP_TOKEN");
+  const tokenFile = getEnvVariable(env, "HTTP_TOKEN_FILE");
+  const auth = getEnvVariable(env, "HTTP_AUTH");
+  const ssl = getEnvVariable(env, "HTTP_SSL");
   return {
     ...(address === undefined ? {} : { address }),
     ...(token === undefined ? {} : { token }),
@@ -26,7 +26,7 @@ export function clientOptionsOf(env: Environment): Omit<ClientOptions, "tls"> & 
   };
 }
 
-/** Files for https and what goes with them; empty: not given. */
+/** File paths and options for HTTPS. An empty string means unset. */
 export interface TlsFiles {
   readonly caFile: string;
   readonly caPath: string;
@@ -36,15 +36,18 @@ export interface TlsFiles {
   readonly skipVerify: boolean;
 }
 
-/** What the environment says about https. `CONSUL_HTTP_SSL_VERIFY=false` believes any certificate. */
-export function tlsFilesOf(env: Environment): TlsFiles {
-  const verify = variable(env, "HTTP_SSL_VERIFY");
+/**
+ * Reads HTTPS options from the environment. `CONSUL_HTTP_SSL_VERIFY=false` disables certificate
+ * verification.
+ */
+export function tlsFilesFromEnv(env: Environment): TlsFiles {
+  const verify = getEnvVariable(env, "HTTP_SSL_VERIFY");
   return {
-    caFile: variable(env, "CACERT") ?? "",
-    caPath: variable(env, "CAPATH") ?? "",
-    clientCert: variable(env, "CLIENT_CERT") ?? "",
-    clientKey: variable(env, "CLIENT_KEY") ?? "",
-    serverName: variable(env, "TLS_SERVER_NAME") ?? "",
+    caFile: getEnvVariable(env, "CACERT") ?? "",
+    caPath: getEnvVariable(env, "CAPATH") ?? "",
+    clientCert: getEnvVariable(env, "CLIENT_CERT") ?? "",
+    clientKey: getEnvVariable(env, "CLIENT_KEY") ?? "",
+    serverName: getEnvVariable(env, "TLS_SERVER_NAME") ?? "",
     skipVerify: verify !== undefined && /^(0|f|false)$/i.test(verify),
   };
 }

@@ -1,13 +1,16 @@
-import { codeOf, DialFault, dialFault, rootOf, tlsFault } from "../../lib/platform/dial/index.ts";
+import { getSystemErrorCode, DialError, describeDialError, getRootCause, describeTlsError } from "../../lib/platform/dial/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Endpoint } from "./address.ts";
 
-/** The agent answered, but not with what was asked for. The text is that of Consul's client. */
+/** The agent responded with an unexpected status. The message matches Consul's client. */
 export class StatusError extends KvorumError {
   override readonly name = "StatusError";
   readonly status: number;
   readonly body: string;
-  /** `missing`: the permission that the token did not have, as the agent names it. It becomes the `detail`. */
+  /**
+   * `missing` is the permission that the token lacked, as reported by the agent. It becomes the
+   * error's `detail`.
+   */
   constructor(status: number, body: string, missing = "") {
     super("internal", `Unexpected response code: ${status} (${body})`, { detail: missing });
     this.status = status;
@@ -15,7 +18,7 @@ export class StatusError extends KvorumError {
   }
 }
 
-/** The agent could not be asked, or the connection broke before it had answered. */
+/** The agent was unreachable, or the connection failed before the response was complete. */
 export class TransportError extends KvorumError {
   override readonly name = "TransportError";
   constructor(message: string, options: { readonly cause: unknown }) {
@@ -25,26 +28,30 @@ export class TransportError extends KvorumError {
 
 /** Reports whether a request failed because no process listens at the agent's address. */
 export function isConnectionRefused(error: unknown): boolean {
-  return error instanceof TransportError && codeOf(rootOf(error)) === "ECONNREFUSED";
+  return error instanceof TransportError && getSystemErrorCode(getRootCause(error)) === "ECONNREFUSED";
 }
 
-/** Puts a system error as Consul's client does, so that scripts that look for `connection refused` find it. */
+/**
+ * Formats a system error like Consul's client does, so that scripts can match on text such as
+ * `connection refused`.
+ */
 export function transportError(
   error: unknown,
   { method, url, endpoint }: { readonly method: string; readonly url: string; readonly endpoint: Endpoint },
 ): TransportError {
   const verb = method.charAt(0) + method.slice(1).toLowerCase();
-  return new TransportError(`${verb} ${JSON.stringify(url)}: ${reason(error, endpoint)}`, { cause: error });
+  return new TransportError(`${verb} ${JSON.stringify(url)}: ${describeCause(error, endpoint)}`, { cause: error });
 }
 
-function reason(error: unknown, endpoint: Endpoint): string {
+function describeCause(error: unknown, endpoint: Endpoint): string {
   if (!(error instanceof Error)) return String(error);
   if (error.name === "TimeoutError" || (error.cause instanceof Error && error.cause.name === "TimeoutError")) return "context deadline exceeded";
   if (error.name === "AbortError") return "context canceled";
-  if (error instanceof DialFault) return error.message;
-  const code = codeOf(error);
+  if (error instanceof DialError) return error.message;
+  const code = getSystemErrorCode(error);
   if (code === "ECONNRESET") return error.message === "socket hang up" ? "EOF" : "read: connection reset by peer";
-  const refused = tlsFault(error); // by TLS 1.3 a certificate is refused after the handshake
+  // In TLS 1.3, a client certificate is rejected after the handshake.
+  const refused = describeTlsError(error);
   if (refused !== undefined) return refused;
-  return endpoint.kind === "unix" ? dialFault(error, endpoint.path, "unix") : error.message;
+  return endpoint.kind === "unix" ? describeDialError(error, endpoint.path, "unix") : error.message;
 }

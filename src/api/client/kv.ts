@@ -3,7 +3,10 @@ import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.t
 import { parseWholeJson } from "../../lib/util/json-parse.ts";
 import { type CallOptions, type Client, type Query, statusError } from "./client.ts";
 
-/** An entry as the API gives it. `flags` is a full uint64; `session` is empty when nobody holds the key. */
+/**
+ * A KV entry as returned by the API. `flags` is a full uint64. `session` is empty if the key is not
+ * locked.
+ */
 export interface KvPair {
   readonly key: string;
   readonly value: Buffer;
@@ -14,7 +17,7 @@ export interface KvPair {
   readonly modifyIndex: number;
 }
 
-/** A list and the index to wait from. */
+/** A result and the index for the next blocking query. */
 export interface Indexed<T> {
   readonly value: T;
   readonly index: string;
@@ -26,7 +29,7 @@ export interface KvReadOptions extends Pick<CallOptions, "signal"> {
   readonly consistent?: boolean;
 }
 
-/** The key-value part of the API. Errors are `TransportError` and `StatusError`. */
+/** Client for the KV API. Methods throw `TransportError` or `StatusError`. */
 export class KvClient {
   readonly #client: Client;
 
@@ -34,57 +37,63 @@ export class KvClient {
     this.#client = client;
   }
 
-  /** `undefined`: no such key. */
+  /** Reads a key. The value is `undefined` if the key does not exist. */
   async get(key: string, options: KvReadOptions = {}): Promise<Indexed<KvPair | undefined>> {
     const { value, index } = await this.#read(key, {}, options);
-    return { value: value.map(kvPairOf)[0], index };
+    return { value: value.map(decodeKvPair)[0], index };
   }
 
   async list(prefix: string, options: KvReadOptions = {}): Promise<Indexed<readonly KvPair[]>> {
     const { value, index } = await this.#read(prefix, { recurse: true }, options);
-    return { value: value.map(kvPairOf), index };
+    return { value: value.map(decodeKvPair), index };
   }
 
-  /** Names alone, up to the next separator behind the prefix; whole ones with an empty separator. */
+  /**
+   * Lists key names, truncated at the first separator after the prefix. An empty separator returns
+   * full names.
+   */
   async keys(prefix: string, separator: string, options: KvReadOptions = {}): Promise<Indexed<readonly string[]>> {
     const { value, index } = await this.#read(prefix, { keys: true, ...(separator === "" ? {} : { separator }) }, options);
     return { value: value.filter((key) => typeof key === "string"), index };
   }
 
-  /** False when a condition (cas, acquire, release) was not met. */
+  /** Writes a key. Returns false if a condition (cas, acquire or release) was not met. */
   async put(key: string, value: Uint8Array | string, query: Query = {}): Promise<boolean> {
     if (key.startsWith("/")) throw new BadRequestError(`Invalid key. Key must not begin with a '/': ${key}`);
-    const answer = await this.#client.ask("PUT", kvPath(key), { query, body: value });
-    return answer.body.toString().includes("true");
+    const response = await this.#client.ask("PUT", kvPath(key), { query, body: value });
+    return response.body.toString().includes("true");
   }
 
   async delete(key: string, query: Query = {}): Promise<boolean> {
-    const answer = await this.#client.ask("DELETE", kvPath(key), { query });
-    return answer.body.toString().includes("true");
+    const response = await this.#client.ask("DELETE", kvPath(key), { query });
+    return response.body.toString().includes("true");
   }
 
   async #read(key: string, query: Query, { index, wait, consistent, signal }: KvReadOptions): Promise<Indexed<readonly JsonValue[]>> {
-    const answer = await this.#client.call("GET", kvPath(key), {
+    const response = await this.#client.call("GET", kvPath(key), {
       query: { ...query, ...this.#client.readQuery, index, wait, consistent: consistent === true },
       ...(signal === undefined ? {} : { signal }),
     });
-    const newest = String(answer.headers["x-consul-index"] ?? "0");
-    if (answer.status === 404) return { value: [], index: newest };
-    if (answer.status !== 200) throw statusError(answer);
-    const value = parseWholeJson(answer.body.toString("utf8"));
+    const newest = String(response.headers["x-consul-index"] ?? "0");
+    if (response.status === 404) return { value: [], index: newest };
+    if (response.status !== 200) throw statusError(response);
+    const value = parseWholeJson(response.body.toString("utf8"));
     return { value: isJsonArray(value) ? value : [], index: newest };
   }
 }
 
-/** The path of a key: slashes stay, as in Consul's client, and a leading one is dropped. What a server would clean away is escaped. */
+/**
+ * Returns the URL path for a key. Like Consul's client, it keeps slashes and drops a leading one.
+ * Segments that a server would normalize away are escaped.
+ */
 export function kvPath(key: string): string {
   const clean = key.startsWith("/") ? key.slice(1) : key;
   const parts = clean.split("/").map((part) => (/^\.\.?$/.test(part) ? part.replaceAll(".", "%2E") : encodeURIComponent(part)));
   return `/v1/kv/${parts.join("/")}`.replace(/\/(?=\/)/g, "/%2F").replace(/%2F\//g, "%2F");
 }
 
-/** An entry of the API's JSON. */
-export function kvPairOf(value: JsonValue): KvPair {
+/** Decodes a KV entry from the API's JSON. */
+export function decodeKvPair(value: JsonValue): KvPair {
   const from = isJsonObject(value) ? value : {};
   return {
     key: text(from["Key"]),

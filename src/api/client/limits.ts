@@ -1,6 +1,9 @@
-/** How long a connection may take to come about. As Go's default dialer in Consul's client. */
-export const connectTimeoutMs = 30_000;
-/** Body that is held in memory as a whole: lists of a million keys pass, a runaway answer does not fill the machine. Snapshots stream. */
-export const maxAnswerBytes = 1024 * 1024 * 1024;
-/** Text of an error answer that is kept for the message. */
-export const maxErrorTextChars = 8192;
+/** Connection timeout. Matches Go's default dialer, which Consul's client uses. */
+export const CONNECT_TIMEOUT_MS = 30_000;
+/**
+ * Maximum size of a buffered response body. It fits a list of a million keys but stops a runaway
+ * response from exhausting memory. Snapshots are streamed instead.
+ */
+export const MAX_CLIENT_RESPONSE_BYTES = 1024 * 1024 * 1024;
+/** Maximum length of the response text that is included in an error message. */
+export const MAX_ERROR_TEXT_CHARS = 8192;

@@ -7,27 +7,27 @@ export interface SessionRequest {
   /** A Go duration. */
   readonly ttl: string;
   readonly behavior?: "release" | "delete";
-  /** Whose it is; the agent's own node when not given. */
+  /** The node that owns the session. Defaults to the agent's node. */
   readonly node?: string;
-  /** Which checks keep it; those that the servers choose when not given. */
+  /** Health checks that the session depends on. If omitted, the servers use their defaults. */
   readonly checks?: readonly string[];
 }
 
-/** Makes a session; gives its id. */
+/** Creates a session and returns its ID. */
 export async function createSession(client: Client, { name, ttl, behavior, node, checks }: SessionRequest): Promise<string> {
-  const answer = await client.json("PUT", "/v1/session/create", {
+  const response = await client.json("PUT", "/v1/session/create", {
     body: writeJson({ Name: name, TTL: ttl, Behavior: behavior, Node: node, Checks: checks }),
   });
-  const id = isJsonObject(answer) ? answer["ID"] : undefined;
-  if (typeof id !== "string") throw new StatusError(200, "no session id in the answer");
+  const id = isJsonObject(response) ? response["ID"] : undefined;
+  if (typeof id !== "string") throw new StatusError(200, "no session ID in the response");
   return id;
 }
 
-/** Puts the end of a session off. False: there is no such session any more. */
+/** Renews a session's TTL. Returns false if the session no longer exists. */
 export async function renewSession(client: Client, id: string): Promise<boolean> {
-  const answer = await client.call("PUT", `/v1/session/renew/${id}`);
-  if (answer.status === 404) return false;
-  if (answer.status !== 200) throw new StatusError(answer.status, answer.body.toString("utf8"));
+  const response = await client.call("PUT", `/v1/session/renew/${id}`);
+  if (response.status === 404) return false;
+  if (response.status !== 200) throw new StatusError(response.status, response.body.toString("utf8"));
   return true;
 }
 

@@ -3,13 +3,13 @@ import Router, { type RouterMiddleware } from "@koa/router";
 import type { Middleware } from "koa";
 import { assert } from "../../lib/util/assert.ts";
 import { Call, NodeSource } from "./call.ts";
-import { leavesOut } from "./connections.ts";
+import { allowProbes } from "./half-open.ts";
 import type { HttpContext } from "./context.ts";
 import { Query } from "./query.ts";
 import { recordRequest } from "./request-log.ts";
 import type { Resolved } from "./resolve.ts";
-import { failed, runCall } from "./run.ts";
-import { appendHeaders, setAnswer, setResponse } from "./send.ts";
+import { handleRequestError, runCall } from "./run.ts";
+import { appendHeaders, setRouteResponse, setResponse } from "./send.ts";
 import type { Endpoint } from "./table.ts";
 
 /** The values that middleware stores in `ctx.state`. */
@@ -80,16 +80,16 @@ function handleCall(endpoint: Endpoint, context: HttpContext): Middleware<Reques
   const { routeContext, gate } = context;
   return async (ctx) => {
     const { call } = ctx.state;
-    leavesOut(ctx.res);
-    const answer = await runCall(endpoint, call, ctx.req, routeContext, gate);
+    allowProbes(ctx.res);
+    const response = await runCall(endpoint, call, ctx.req, routeContext, gate);
     const pretty = routeContext.config.alwaysPretty || call.query.has("pretty");
     try {
-      await setAnswer(ctx, answer, pretty, context);
+      await setRouteResponse(ctx, response, pretty, context);
     } catch (error) {
       // For example, the indented JSON exceeds the maximum length of a string.
-      const failure = failed(error, call, routeContext);
+      const failure = handleRequestError(error, call, routeContext);
       if (ctx.headerSent) ctx.res.destroy();
-      else await setAnswer(ctx, failure, pretty, context);
+      else await setRouteResponse(ctx, failure, pretty, context);
     }
   };
 }

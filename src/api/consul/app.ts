@@ -1,13 +1,13 @@
 import Koa, { type Middleware } from "koa";
-import { passBugs } from "../../lib/util/assert.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { type RequestState, routeApi } from "./api-router.ts";
 import type { HttpContext } from "./context.ts";
-import { headFault } from "./head.ts";
-import { resolve } from "./resolve.ts";
+import { validateRequestHead } from "./head.ts";
+import { resolveRequestTarget } from "./resolve.ts";
 import { setRedirect, setResponse, writeHead } from "./send.ts";
 import type { RouteTable } from "./table.ts";
 import { createUiRouter } from "./ui-router.ts";
-import { refuse } from "./wire.ts";
+import { rejectMalformedRequest } from "./wire.ts";
 
 const URL_ORIGIN = /^[^/]*\/\/[^/?]*/;
 
@@ -25,7 +25,7 @@ export function createApp(context: HttpContext): Koa<RequestState> {
   app.use(createUiRouter(config).routes());
   app.use((ctx) => setResponse(ctx, 404));
   app.on("error", (error: Error & { readonly headerSent?: boolean }) => {
-    passBugs(error);
+    crashOnBug(error);
     // Koa also reports a client that disconnects before its response is complete.
     if (error.headerSent !== true) log.error("Request failed unexpectedly", { error: error.message });
   });
@@ -34,8 +34,8 @@ export function createApp(context: HttpContext): Koa<RequestState> {
 
 /** Rejects the requests that Node's parser accepts but Go's does not, and handles `OPTIONS *`. */
 const validateRequest: Middleware<RequestState> = (ctx, next) => {
-  const problem = headFault(ctx.req);
-  if (problem !== undefined) return refuse(ctx, problem);
+  const problem = validateRequestHead(ctx.req);
+  if (problem !== undefined) return rejectMalformedRequest(ctx, problem);
   if (ctx.url !== "*") return next();
   return ctx.method === "OPTIONS" ? setResponse(ctx, 200) : setResponse(ctx, 400, { Connection: "close" });
 };
@@ -43,8 +43,8 @@ const validateRequest: Middleware<RequestState> = (ctx, next) => {
 /** Decodes the path for the routers, and redirects to the canonical path as Go's `ServeMux` does. */
 function resolveTarget(table: RouteTable): Middleware<RequestState> {
   return (ctx, next) => {
-    const target = resolve(ctx.url, table);
-    if (target.kind === "malformed") return refuse(ctx);
+    const target = resolveRequestTarget(ctx.url, table);
+    if (target.kind === "malformed") return rejectMalformedRequest(ctx);
     if (target.kind === "moved") return setRedirect(ctx, target.location);
     // The host of an absolute target is unused, and Koa's URL parser throws on an invalid one.
     if (!ctx.url.startsWith("/")) ctx.url = ctx.url.replace(URL_ORIGIN, "");

@@ -1,13 +1,13 @@
 import type { IncomingMessage } from "node:http";
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { JsonSyntaxError, parseJson } from "../../lib/util/json-parse.ts";
 import { JsonDecodeError } from "../../model/index.ts";
 import { MAX_DRAIN_BYTES, MAX_JSON_BYTES } from "./limits.ts";
 import type { BodyRule } from "./route.ts";
 
-/** A JSON body of ordinary size. */
+/** Returns the rule for a JSON request body with the default size limit. */
 export function jsonBody(about: string): BodyRule {
   return {
     kind: "collect",
@@ -18,25 +18,34 @@ export function jsonBody(about: string): BodyRule {
   };
 }
 
-/** Reads a JSON body and decodes it. What is wrong with it becomes the message behind `complaint`, with status 400. */
-export function decodeBody<T>(body: Buffer, decode: (value: JsonValue) => T, complaint: string): T {
+/**
+ * Parses and decodes a JSON body. Invalid input throws `bad-request`, with `errorPrefix` at the
+ * start of the message.
+ */
+export function decodeBody<T>(body: Buffer, decode: (value: JsonValue) => T, errorPrefix: string): T {
   try {
     return decode(parseJson(body.toString("utf8")));
   } catch (error) {
     if (error instanceof JsonSyntaxError || error instanceof JsonDecodeError) {
-      throw new KvorumError("bad-request", `${complaint}${messageOf(error)}`, { cause: error });
+      throw new KvorumError("bad-request", `${errorPrefix}${getErrorMessage(error)}`, { cause: error });
     }
     throw error;
   }
 }
 
-/** What a route takes at most: with a Content-Length, and without one. */
+/**
+ * Maximum body size in bytes: `announced` applies with a `Content-Length` header, and `collected`
+ * without one.
+ */
 export interface BodyLimits {
   readonly announced: number;
   readonly collected: number;
 }
 
-/** Whether there is a body to collect. Throws `too-large`, and drains what comes nevertheless, when it announces more than its limit. */
+/**
+ * Returns whether the request has a body. If `Content-Length` exceeds the limit, drains the body
+ * and throws `too-large`.
+ */
 export function expectBody(request: IncomingMessage, rule: BodyRule & { readonly kind: "collect" }, limits: BodyLimits): boolean {
   const length = request.headers["content-length"];
   if (length === undefined) return request.headers["transfer-encoding"] !== undefined;
@@ -48,7 +57,10 @@ export function expectBody(request: IncomingMessage, rule: BodyRule & { readonly
   return size > 0;
 }
 
-/** The whole body of a request as one buffer. Rejects with code `too-large`, and drains what is left, when it exceeds its limit. */
+/**
+ * Reads the request body into one buffer. If it exceeds the limit, drains the rest and rejects with
+ * `too-large`.
+ */
 export function collectBody(request: IncomingMessage, rule: BodyRule & { readonly kind: "collect" }, limits: BodyLimits): Promise<Buffer> {
   return new Promise((resolve, reject) => {
     const body = new ByteCollector();
@@ -68,7 +80,7 @@ export function collectBody(request: IncomingMessage, rule: BodyRule & { readonl
   });
 }
 
-/** Throws away what is left of a body, up to a limit, so that the client gets to read its answer. */
+/** Discards the rest of a request body, up to a limit, so that the client can read the response. */
 export function drain(request: IncomingMessage): void {
   let size = 0;
   request.on("data", (chunk: Buffer) => {

@@ -1,36 +1,39 @@
-import type { ReadOptions, RequestOf, ResponseOf } from "../../model/index.ts";
-import { cacheWish } from "./cache-control.ts";
+import type { ReadOptions, MethodRequest, MethodResponse } from "../../model/index.ts";
+import { parseCacheControl } from "./cache-control.ts";
 import type { Call } from "./call.ts";
-import type { CachedMethod } from "./ports.ts";
-import { ask } from "./reads.ts";
-import { asked, type Parameter, type RouteContext } from "./route.ts";
+import type { CachedMethod } from "./interfaces.ts";
+import { readBackend } from "./reads.ts";
+import { queryParam, type Parameter, type RouteContext } from "./route.ts";
 
-/** Parameters of reads that the agent's cache may answer. */
+/** Parameters of reads that support agent caching. */
 export const CACHE_PARAMETERS: readonly Parameter[] = [
-  asked("cached", "presence", "The agent may answer from its cache, which keeps itself up to date once something was asked of it"),
-  { name: "Cache-Control", in: "header", kind: "text", about: "With cached: max-age, must-revalidate and stale-if-error" },
+  queryParam("cached", "presence", "Allow a response from the agent's cache, which refreshes entries in the background after the first request"),
+  { name: "Cache-Control", in: "header", kind: "text", about: "Used with `cached`. Supports max-age, must-revalidate and stale-if-error" },
 ];
 
-/** An answer, and the headers that say where it came from; none when the cache was not asked. */
-export interface Sourced<T> {
+/** A read result and its cache headers, which are empty if the cache was not used. */
+export interface CachedRead<T> {
   readonly read: T;
   readonly source: readonly string[];
 }
 
-/** Asks the agent's cache where the client wants that and it has one, else the backend. Consul api-docs, agent caching. */
-export async function askCached<M extends CachedMethod>(
+/**
+ * Reads from the agent's cache if the request specifies `cached` and a cache exists, otherwise from
+ * the backend.
+ */
+export async function readThroughCache<M extends CachedMethod>(
   call: Call,
   context: RouteContext,
   method: M,
-  request: RequestOf<M> & { readonly options: ReadOptions },
-): Promise<Sourced<ResponseOf<M>>> {
+  request: MethodRequest<M> & { readonly options: ReadOptions },
+): Promise<CachedRead<MethodResponse<M>>> {
   const { cache } = context;
-  if (cache === undefined || !call.query.has("cached")) return { read: await ask(call, context, method, request), source: [] };
-  const { answer, hit, ageMs } = await cache.get(method, request, cacheWish(call), call.onGone);
-  return { read: answer, source: sourceHeaders(hit, ageMs) };
+  if (cache === undefined || !call.query.has("cached")) return { read: await readBackend(call, context, method, request), source: [] };
+  const { answer, hit, ageMs } = await cache.get(method, request, parseCacheControl(call), call.onGone);
+  return { read: answer, source: buildCacheHeaders(hit, ageMs) };
 }
 
-/** The headers of an answer by the cache. */
-export function sourceHeaders(hit: boolean, ageMs: number): readonly string[] {
+/** Returns the `X-Cache` and `Age` headers for a response served through the cache. */
+export function buildCacheHeaders(hit: boolean, ageMs: number): readonly string[] {
   return hit ? ["X-Cache", "HIT", "Age", String(Math.trunc(ageMs / 1000))] : ["X-Cache", "MISS"];
 }

@@ -6,36 +6,39 @@ import { surviveServer } from "./surviving-connections.ts";
 
 const NO_BODY = Buffer.alloc(0);
 
-/** What is known of a request besides its path. */
+/** Transport-level details of a request. */
 export interface CallSource {
   readonly method: string;
-  /** As it stood in the request line. */
+  /** The raw target from the request line. */
   readonly url: string;
   readonly remoteAddress: string | undefined;
   readonly remotePort: number | undefined;
   /** Identifies the caller of privileged routes, which reject a source without it. */
   readonly request?: IncomingMessage | undefined;
-  /** By its name in small letters; empty when it is not there, of one given twice the first. */
+  /**
+   * Returns the first value of a header, or an empty string if it is absent. `name` must be
+   * lowercase.
+   */
   header(name: string): string;
-  /** Has `cancel` called when the client goes before it was answered. */
+  /** Calls `cancel` if the client disconnects before the response is sent. */
   onGone(cancel: () => void): void;
   /** Keeps the connection open for this response while the agent restarts its HTTP server. */
   surviveRestart?(): void;
-  /** Tells a client that waits for it to send its body. */
-  invite(): void;
-  /** The body as it comes. */
+  /** Sends `100 Continue` if the client is waiting for it. */
+  sendContinue(): void;
+  /** The request body as a stream. */
   readonly stream: AsyncIterable<Uint8Array>;
 }
 
-/** One request, as routes see it: nothing of koa, of node:http and of sockets. */
+/** A request as routes see it, independent of Koa, node:http and sockets. */
 export class Call {
   readonly method: string;
-  /** Escapes undone, cleaned. */
+  /** The decoded, normalized path. */
   readonly path: ByteString;
-  /** What stands behind the route's fixed part; empty for routes without such. */
+  /** The part of the path after the route's prefix. Empty for routes without a path parameter. */
   readonly rest: ByteString;
   readonly query: Query;
-  /** The collected body, where the route wants one. */
+  /** The buffered body, if the route accepts one. */
   body: Buffer = NO_BODY;
   readonly source: CallSource;
 
@@ -47,7 +50,7 @@ export class Call {
     this.source = source;
   }
 
-  /** `rest` as text. */
+  /** `rest`, decoded as UTF-8. */
   get name(): string {
     return byteStringToUtf8(this.rest);
   }
@@ -56,28 +59,34 @@ export class Call {
     return this.source.header(name);
   }
 
-  /** `token` of the query goes before the header, the header before `Authorization: Bearer`. */
+  /**
+   * The ACL token. In order of precedence: the `token` query parameter, `X-Consul-Token`, then
+   * `Authorization: Bearer`.
+   */
   get token(): string {
-    const asked = this.query.get("token");
-    if (asked !== "") return asked;
-    const own = this.header("x-consul-token");
-    if (own !== "") return own;
+    const queryToken = this.query.get("token");
+    if (queryToken !== "") return queryToken;
+    const headerToken = this.header("x-consul-token");
+    if (headerToken !== "") return headerToken;
     const authorization = this.header("authorization");
     if (authorization === "") return "";
     const [scheme = "", bearer = ""] = authorization.trim().split(/\s+/);
     return scheme.toLowerCase() === "bearer" ? bearer : "";
   }
 
-  /** The body as it comes, for routes that take it so. Who stops in the middle leaves the connection as it is. */
+  /** The request body, for routes that stream it. Stopping early does not close the connection. */
   get stream(): AsyncIterable<Uint8Array> {
     return this.source.stream;
   }
 
-  /** Has `cancel` called when the client goes away before it was answered. To be handed to a backend whose answer may take long. */
+  /**
+   * Calls `cancel` if the client disconnects before the response is sent. Pass it to backend calls
+   * that may block.
+   */
   readonly onGone = (cancel: () => void): void => this.source.onGone(cancel);
 }
 
-/** A request that came through node:http. */
+/** A request received through node:http. */
 export class NodeSource implements CallSource {
   readonly #request: IncomingMessage;
   readonly #response: ServerResponse;
@@ -113,11 +122,14 @@ export class NodeSource implements CallSource {
   }
 
   get stream(): AsyncIterable<Uint8Array> {
-    return bodyOf(this.#request);
+    return iterateBody(this.#request);
   }
 
-  /** For `Expect: 100-continue`. Who is answered without this sends no body, and its connection ends. */
-  invite(): void {
+  /**
+   * Handles `Expect: 100-continue`. If the response is sent without this call, the client sends no
+   * body and the connection is closed.
+   */
+  sendContinue(): void {
     if (this.header("expect").toLowerCase() !== "100-continue") return;
     this.#response.writeContinue();
     this.#response.shouldKeepAlive = this.#request.headers.connection?.toLowerCase() !== "close";
@@ -135,7 +147,10 @@ export class NodeSource implements CallSource {
   }
 }
 
-/** Whoever stops reading, or fails, only stops: an error thrown into Node's own iterator would end the request, and part it from its socket. */
-async function* bodyOf(request: IncomingMessage): AsyncGenerator<Uint8Array> {
+/**
+ * Iterates over the request body. Node's own iterator would destroy the request and detach its
+ * socket if the consumer stopped early or threw.
+ */
+async function* iterateBody(request: IncomingMessage): AsyncGenerator<Uint8Array> {
   for await (const chunk of request.iterator({ destroyOnReturn: false })) yield chunk as Uint8Array;
 }

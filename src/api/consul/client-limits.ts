@@ -3,22 +3,23 @@ import type { Socket } from "node:net";
 import type { Clock, Counter, Gauge, Metrics } from "../../lib/platform/index.ts";
 import { TokenBucket } from "../../lib/util/token-bucket.ts";
 import { ClientLimitError } from "./errors.ts";
-import { plainAddress } from "./gate.ts";
-import { COUNT_BYTES_MS, FORGET_CLIENTS_MS } from "./limits.ts";
-import type { ClientLimitSettings } from "./ports.ts";
+import { unmapIpv4Address } from "./gate.ts";
+import { COUNT_BYTES_MS, PRUNE_CLIENTS_MS } from "./limits.ts";
+import type { ClientLimitSettings } from "./interfaces.ts";
 
 interface Client {
-  /** Its open connections, each with its bytes that have been counted. */
+  /** The client's open connections, each with the number of bytes counted so far. */
   readonly sockets: Map<Socket, number>;
   readonly requests: TokenBucket;
   readonly bytes: TokenBucket;
-  /** When its bytes were counted last. */
+  /** When the client's traffic was last counted. */
   countedAt: number;
 }
 
 /**
- * Bounds what each client address may have. One connection too many is closed without a word, as Consul does it; a request too many is refused, with the
- * limit's name. Bytes are counted after the fact: who had too many waits until they are made up for.
+ * Enforces limits per client address. Excess connections are closed silently, as in Consul. Excess
+ * requests are rejected with an error that names the limit. Bytes are counted after transfer, so a
+ * client over the limit must wait for its token bucket to refill.
  */
 export class ClientLimits {
   #settings: ClientLimitSettings;
@@ -27,53 +28,54 @@ export class ClientLimits {
   readonly #connections: Gauge;
   readonly #exceeded: Readonly<Record<keyof ClientLimitSettings, Counter>>;
   #open = 0;
-  #forgotAt = 0;
+  #prunedAt = 0;
 
   constructor(settings: ClientLimitSettings, { clock, metrics }: { readonly clock: Pick<Clock, "now">; readonly metrics: Metrics }) {
     this.#settings = settings;
     this.#clock = clock;
     this.#connections = metrics.gauge("http.connections", "Open HTTP connections");
     this.#exceeded = {
-      connections: metrics.counter("http.exceeded.connections", "Connections refused, for their client has too many (limits.http_max_conns_per_client)"),
-      requests: metrics.counter("http.exceeded.requests", "Requests refused, for their client makes too many (limits.http_max_requests_per_client)"),
-      bytes: metrics.counter("http.exceeded.bytes", "Requests refused, for their client moves too many bytes (limits.http_max_bytes_per_client)"),
+      connections: metrics.counter("http.exceeded.connections", "Connections rejected by limits.http_max_conns_per_client"),
+      requests: metrics.counter("http.exceeded.requests", "Requests rejected by limits.http_max_requests_per_client"),
+      bytes: metrics.counter("http.exceeded.bytes", "Requests rejected by limits.http_max_bytes_per_client"),
     };
   }
 
-  /** Other limits from now on; connections that are open stay. */
+  /** Applies new limits. Existing connections stay open. */
   change(settings: ClientLimitSettings): void {
     this.#settings = settings;
     for (const { requests, bytes } of this.#clients.values()) {
-      requests.change(rateOf(settings.requests));
-      bytes.change(rateOf(settings.bytes));
+      requests.setRate(toBucketRate(settings.requests));
+      bytes.setRate(toBucketRate(settings.bytes));
     }
   }
 
   watch(server: Pick<Server, "on">): void {
-    server.on("connection", (socket: Socket) => this.#opened(socket));
+    server.on("connection", (socket: Socket) => this.#onOpen(socket));
   }
 
-  /** Counts a request. Throws `ClientLimitError` when it is one too many. */
+  /** Counts a request. Throws `ClientLimitError` if the client exceeds a limit. */
   admit(remoteAddress: string | undefined): void {
     const { requests, bytes } = this.#settings;
     if (requests === 0 && bytes === 0) return;
-    const client = this.#clients.get(plainAddress(remoteAddress ?? ""));
-    if (client === undefined) return; // it came through a socket of this machine
+    const client = this.#clients.get(unmapIpv4Address(remoteAddress ?? ""));
+    if (client === undefined) return; // Unix socket clients are not limited.
     if (bytes > 0) {
       const { waitMs } = client.bytes;
-      this.#countBytes(client); // its own too, and only for those that follow: one that is larger than the limit comes through now and then
-      if (waitMs > 0) throw this.#refusal("bytes", waitMs);
+      // Affects only later requests, so one larger than the limit can still succeed.
+      this.#countBytes(client);
+      if (waitMs > 0) throw this.#createLimitError("bytes", waitMs);
     }
-    if (requests > 0 && !client.requests.take()) throw this.#refusal("requests", client.requests.waitMs);
+    if (requests > 0 && !client.requests.take()) throw this.#createLimitError("requests", client.requests.waitMs);
   }
 
-  #refusal(limit: "requests" | "bytes", waitMs: number): ClientLimitError {
+  #createLimitError(limit: "requests" | "bytes", waitMs: number): ClientLimitError {
     this.#exceeded[limit].add(1);
     return new ClientLimitError(`Too many ${limit}: limits.http_max_${limit}_per_client is ${this.#settings[limit]} a second`, waitMs);
   }
 
-  #opened(socket: Socket): void {
-    const address = plainAddress(socket.remoteAddress ?? "");
+  #onOpen(socket: Socket): void {
+    const address = unmapIpv4Address(socket.remoteAddress ?? "");
     const client = this.#clients.get(address);
     const { connections } = this.#settings;
     if (connections > 0 && address !== "" && (client?.sockets.size ?? 0) >= connections) {
@@ -82,43 +84,46 @@ export class ClientLimits {
       return;
     }
     this.#connections.set(++this.#open);
-    socket.once("close", () => this.#closed(address, socket));
+    socket.once("close", () => this.#onClose(address, socket));
     if (address === "") return;
     if (client === undefined) this.#clients.set(address, this.#newClient(socket));
     else client.sockets.set(socket, 0);
   }
 
   #newClient(socket: Socket): Client {
-    this.#forgetClients();
+    this.#pruneClients();
     const { requests, bytes } = this.#settings;
     return {
       sockets: new Map([[socket, 0]]),
-      requests: new TokenBucket(rateOf(requests), this.#clock),
-      bytes: new TokenBucket(rateOf(bytes), this.#clock),
+      requests: new TokenBucket(toBucketRate(requests), this.#clock),
+      bytes: new TokenBucket(toBucketRate(bytes), this.#clock),
       countedAt: 0,
     };
   }
 
-  #closed(address: string, socket: Socket): void {
+  #onClose(address: string, socket: Socket): void {
     this.#connections.set(--this.#open);
     const client = this.#clients.get(address);
     if (client === undefined) return;
     countSocket(client, socket);
     client.sockets.delete(socket);
-    // Who connects anew for each request is still known by what it has had.
+    // Keep the client's usage, so that reconnecting for each request does not evade the limits.
     if (client.sockets.size === 0 && client.requests.isFull && client.bytes.isFull) this.#clients.delete(address);
   }
 
-  /** Looks for those who have gone and have nothing to make up for any more. */
-  #forgetClients(): void {
+  /** Removes clients that have no connections and whose token buckets are full. */
+  #pruneClients(): void {
     const now = this.#clock.now();
-    if (now - this.#forgotAt < FORGET_CLIENTS_MS) return;
-    this.#forgotAt = now;
+    if (now - this.#prunedAt < PRUNE_CLIENTS_MS) return;
+    this.#prunedAt = now;
     for (const [address, { sockets, requests, bytes }] of this.#clients)
       if (sockets.size === 0 && requests.isFull && bytes.isFull) this.#clients.delete(address);
   }
 
-  /** Not with each request: a client may have hundreds of connections. */
+  /**
+   * Charges the client for its recent traffic. Throttled, because a client may have hundreds of
+   * connections.
+   */
   #countBytes(client: Client): void {
     const now = this.#clock.now();
     if (now - client.countedAt < COUNT_BYTES_MS) return;
@@ -128,12 +133,12 @@ export class ClientLimits {
 }
 
 function countSocket({ sockets, bytes }: Client, socket: Socket): void {
-  const moved = socket.bytesRead + socket.bytesWritten;
-  bytes.spend(moved - (sockets.get(socket) ?? 0));
-  sockets.set(socket, moved);
+  const transferred = socket.bytesRead + socket.bytesWritten;
+  bytes.spend(transferred - (sockets.get(socket) ?? 0));
+  sockets.set(socket, transferred);
 }
 
-/** As much at once as in a second. */
-function rateOf(perSecond: number): { readonly perSecond: number; readonly burst: number } {
+/** Returns token bucket settings that allow a burst of one second. 0 means unlimited. */
+function toBucketRate(perSecond: number): { readonly perSecond: number; readonly burst: number } {
   return perSecond === 0 ? { perSecond: Number.POSITIVE_INFINITY, burst: 0 } : { perSecond, burst: Math.max(1, perSecond) };
 }

@@ -2,14 +2,14 @@ import { ALLOW_ALL } from "../../model/acl/index.ts";
 import { OPEN_ACCESS } from "./access.ts";
 import { ClientLimits } from "./client-limits.ts";
 import { Gate } from "./gate.ts";
-import type { HttpConfig, HttpOptions } from "./ports.ts";
+import type { HttpConfig, HttpOptions } from "./interfaces.ts";
 import type { RouteContext } from "./route.ts";
 import { ROUTES } from "./routes/index.ts";
 import type { ResponseOptions } from "./send.ts";
 import { RouteTable } from "./table.ts";
 import { Timers } from "./timers.ts";
 
-/** What all handlers share. */
+/** State shared by all request handlers. */
 export interface HttpContext {
   readonly routeContext: RouteContext;
   readonly table: RouteTable;
@@ -19,13 +19,13 @@ export interface HttpContext {
   readonly responseOptions: ResponseOptions;
 }
 
-/** Headers of every answer of an endpoint, name and value in turn. */
+/** Returns the headers added to every API response, as alternating names and values. */
 function extraHeaders({ responseHeaders, translateWanAddrs }: HttpConfig): readonly string[] {
   return [...Object.entries(responseHeaders).flat(), ...(translateWanAddrs ? ["X-Consul-Translate-Addresses", "true"] : [])];
 }
 
-/** Throws `config` when a network in the configuration cannot be read. */
-export function httpContext({ backend, agent, access = OPEN_ACCESS, callers, cache, config, platform }: Omit<HttpOptions, "listenAddresses">): HttpContext {
+/** Creates the shared context. Throws `config` if a configured CIDR block is invalid. */
+export function createHttpContext({ backend, agent, access = OPEN_ACCESS, callers, cache, config, platform }: Omit<HttpOptions, "listenAddresses">): HttpContext {
   const table = new RouteTable(ROUTES);
   const clientLimits = new ClientLimits(config.clientLimits, platform);
   return {

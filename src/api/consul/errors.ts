@@ -1,7 +1,7 @@
 import { type ErrorCode, KvorumError } from "../../lib/util/errors.ts";
-import { type Answer, emptyAnswer, plainAnswer } from "./answer.ts";
+import { type RouteResponse, emptyResponse, textResponse } from "./route-response.ts";
 
-/** The status of every operating error: the one place where statuses of failures are chosen. Consul answers 500 to most. */
+/** Maps each error code to its HTTP status. Consul responds with 500 to most errors. */
 export const STATUS = {
   "bad-request": 400,
   "permission-denied": 403,
@@ -25,10 +25,10 @@ export const STATUS = {
   internal: 500,
 } as const satisfies Record<ErrorCode, number>;
 
-/** A method that an endpoint does not have. The words are Consul's. */
+/** The endpoint does not support the request method. The message matches Consul's. */
 export class MethodNotAllowedError extends KvorumError {
   override readonly name = "MethodNotAllowedError";
-  /** What it has, as the `Allow` header names it. */
+  /** The supported methods, formatted for the `Allow` header. */
   readonly allow: string;
 
   constructor(method: string, allow: string) {
@@ -37,10 +37,10 @@ export class MethodNotAllowedError extends KvorumError {
   }
 }
 
-/** A client address has had more than it may. The message names the limit. */
+/** A client address exceeded a rate limit. The message names the limit. */
 export class ClientLimitError extends KvorumError {
   override readonly name = "ClientLimitError";
-  /** When it may try again. */
+  /** How long the client must wait before retrying. */
   readonly waitMs: number;
 
   constructor(message: string, waitMs: number) {
@@ -49,28 +49,31 @@ export class ClientLimitError extends KvorumError {
   }
 }
 
-/** A request that Consul calls bad by name; elsewhere its answers of status 400 have no such beginning. */
+/**
+ * Creates a 400 error with the "Bad request:" prefix, which Consul uses for only some of its 400
+ * responses.
+ */
 export function badRequest(reason: string): KvorumError {
   return new KvorumError("bad-request", `Bad request: ${reason}`);
 }
 
-/** Several failures as one, laid out as Consul lays such lists out. */
-export function listOfErrors(messages: readonly string[]): KvorumError {
+/** Combines several error messages into one error, in Consul's multi-error format. */
+export function combineErrors(messages: readonly string[]): KvorumError {
   const count = messages.length === 1 ? "1 error" : `${messages.length} errors`;
   return new KvorumError("internal", `${count} occurred:\n${messages.map((message) => `\t* ${message}\n`).join("")}\n`);
 }
 
-/** The answer to an operating error, with more headers where an endpoint has them. */
-export function errorAnswer(error: KvorumError, headers: readonly string[] = []): Answer {
-  // As in Consul: whoever asks too often is told by the status alone.
-  if (error.code === "rate-limited") return { ...emptyAnswer(STATUS[error.code], headers), errorCode: error.code };
+/** Converts an operational error to a response, with optional additional headers. */
+export function errorResponse(error: KvorumError, headers: readonly string[] = []): RouteResponse {
+  // As in Consul, a rate-limited response has no body.
+  if (error.code === "rate-limited") return { ...emptyResponse(STATUS[error.code], headers), errorCode: error.code };
   const allow = error instanceof MethodNotAllowedError ? ["Allow", error.allow] : [];
-  const missing = error.code === "permission-denied" && error.detail !== "" ? ["X-Kvorum-Missing-Permission", asciiOnly(error.detail)] : [];
-  const later = error instanceof ClientLimitError ? ["Retry-After", String(Math.ceil(error.waitMs / 1000))] : [];
-  return { ...plainAnswer(STATUS[error.code], error.message, [...allow, ...missing, ...later, ...headers]), errorCode: error.code };
+  const missing = error.code === "permission-denied" && error.detail !== "" ? ["X-Kvorum-Missing-Permission", escapeNonAscii(error.detail)] : [];
+  const retryAfter = error instanceof ClientLimitError ? ["Retry-After", String(Math.ceil(error.waitMs / 1000))] : [];
+  return { ...textResponse(STATUS[error.code], error.message, [...allow, ...missing, ...retryAfter, ...headers]), errorCode: error.code };
 }
 
-/** A header holds no other characters; in a JSON string they can be written like this. */
-function asciiOnly(text: string): string {
+/** Replaces characters that are not printable ASCII with JSON escapes, for use in a header. */
+function escapeNonAscii(text: string): string {
   return text.replace(/[^ -~]/g, (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`);
 }

@@ -1,52 +1,52 @@
 import type { Socket } from "node:net";
-import type { Answer } from "./answer.ts";
-import { AnswerWriter, type Manner, type Written } from "./answer-writer.ts";
+import type { RouteResponse } from "./route-response.ts";
+import { ResponseEncoder, type ResponseFormat, type EncodedResponse } from "./response-encoder.ts";
 import { Call, type CallSource } from "./call.ts";
-import { askHalfOpen, letterOfHead } from "./connections.ts";
+import { probeHalfOpen, getStatusLineByte } from "./half-open.ts";
 import type { HttpContext } from "./context.ts";
-import { EXPRESS_BACKLOG_BYTES, HEAD_TIMEOUT_MS } from "./limits.ts";
-import { withPlainHead } from "./plain-head.ts";
-import { type PlainHeaders, type PlainRequest, readPlain, withPlainLine } from "./plain-request.ts";
+import { FAST_PATH_BACKLOG_BYTES, HEAD_TIMEOUT_MS } from "./limits.ts";
+import { normalizeRequestHead } from "./normalize-head.ts";
+import { type PlainHeaders, type PlainRequest, parsePlainRequest, normalizeRequestLine } from "./plain-request.ts";
 import { Query } from "./query.ts";
 import { recordRequest } from "./request-log.ts";
-import { resolve } from "./resolve.ts";
+import { resolveRequestTarget } from "./resolve.ts";
 import type { Route } from "./route.ts";
-import { failed, runCollected } from "./run.ts";
+import { handleRequestError, runCollected } from "./run.ts";
 import { readShared } from "./shared-read.ts";
-import { refusal } from "./wire.ts";
+import { formatProtocolError } from "./wire.ts";
 
-/** Where it is worth it: what programs ask thousands of times a second. Their answers are never streams. */
-const EXPRESS_PATHS = ["/v1/kv/", "/v1/txn", "/v1/session/", "/v1/catalog/", "/v1/health/"];
+/** High-traffic paths that the fast path serves. None of them has a streaming response. */
+const FAST_PATH_PREFIXES = ["/v1/kv/", "/v1/txn", "/v1/session/", "/v1/catalog/", "/v1/health/"];
 
 /**
- * The fast path for plain requests: a connection's bytes are looked at before node:http sees them. As long as each chunk is one
- * whole request without anything unusual, it is answered here, at half the cost; at the first that is not, the connection is
- * handed to node:http for good, with that chunk. What is answered here is answered there in the same bytes.
+ * Serves simple requests without node:http, at half the cost. Each chunk read from a connection
+ * must be exactly one complete, simple request. At the first chunk that is not, the connection and
+ * that chunk are handed to node:http permanently. Both paths produce byte-identical responses.
  */
 export class FastPath {
   readonly #context: HttpContext;
-  readonly #handOn: (socket: Socket) => void;
-  readonly #open = new Set<ExpressConnection>();
-  readonly #writer: AnswerWriter;
+  readonly #handOff: (socket: Socket) => void;
+  readonly #open = new Set<FastPathConnection>();
+  readonly #writer: ResponseEncoder;
 
-  /** `handOn` gives a connection to node:http. */
-  constructor(context: HttpContext, handOn: (socket: Socket) => void) {
+  /** `handOff` transfers a connection to node:http. */
+  constructor(context: HttpContext, handOff: (socket: Socket) => void) {
     this.#context = context;
-    this.#handOn = handOn;
-    this.#writer = new AnswerWriter(context);
+    this.#handOff = handOff;
+    this.#writer = new ResponseEncoder(context);
   }
 
   take(socket: Socket): void {
-    const connection = new ExpressConnection(socket, this.#context, this.#writer, (bytes) => {
+    const connection = new FastPathConnection(socket, this.#context, this.#writer, (bytes) => {
       this.#open.delete(connection);
       if (bytes === undefined) return;
       socket.unshift(bytes);
-      this.#handOn(socket);
+      this.#handOff(socket);
     });
     this.#open.add(connection);
   }
 
-  /** Ends connections that wait for nothing; the others as soon as they are answered. */
+  /** Closes idle connections now, and busy ones after their current response. */
   closeIdle(): void {
     for (const connection of this.#open) connection.endWhenIdle();
   }
@@ -56,35 +56,41 @@ export class FastPath {
   }
 }
 
-class ExpressConnection implements CallSource {
+class FastPathConnection implements CallSource {
   method = "";
   url = "";
   readonly stream: AsyncIterable<Uint8Array> = NO_STREAM;
   readonly #socket: Socket;
   readonly #context: HttpContext;
-  readonly #writer: AnswerWriter;
-  /** Called once at the end of its life here: with bytes that node:http is to take, or without when the socket is gone. */
+  readonly #writer: ResponseEncoder;
+  /**
+   * Called once when the connection leaves the fast path, with the bytes for node:http, or
+   * `undefined` if the socket closed.
+   */
   readonly #leave: (bytes: Buffer | undefined) => void;
   readonly #readsShared: boolean;
   #headers: PlainHeaders | undefined;
   #busy = false;
   #closing = false;
-  /** Handed to node:http. */
-  #left = false;
-  /** What came while a request was being answered: at most one chunk, since the connection is not read any more then. */
+  /** True once the connection has been handed to node:http. */
+  #handedOff = false;
+  /**
+   * Data received while a request was in progress. At most one chunk, because the socket is then
+   * paused.
+   */
   #waiting: Buffer | undefined;
-  /** A head that is not all there, and what hands it on when the rest is late. */
-  #begun: { readonly bytes: Buffer; readonly late: Disposable } | undefined;
-  #gone: (() => void) | undefined;
-  /** Letters of the next head that went ahead of it. */
-  #said = 0;
+  /** An incomplete request head, and the timer that hands it to node:http if the rest is late. */
+  #partialHead: { readonly bytes: Buffer; readonly late: Disposable } | undefined;
+  #onDisconnect: (() => void) | undefined;
+  /** The number of bytes of the next response already sent as half-open probes. */
+  #probedBytes = 0;
 
-  constructor(socket: Socket, context: HttpContext, writer: AnswerWriter, leave: (bytes: Buffer | undefined) => void) {
+  constructor(socket: Socket, context: HttpContext, writer: ResponseEncoder, leave: (bytes: Buffer | undefined) => void) {
     this.#socket = socket;
     this.#context = context;
     this.#writer = writer;
     this.#leave = leave;
-    this.#readsShared = readShared(socket, this.#take, context.routeContext.log);
+    this.#readsShared = readShared(socket, this.#onSharedRead, context.routeContext.log);
     if (!this.#readsShared) socket.on("data", this.#onData);
     socket.on("end", this.#onEnd);
     socket.on("close", this.#onClose);
@@ -104,11 +110,11 @@ class ExpressConnection implements CallSource {
   }
 
   onGone(cancel: () => void): void {
-    this.#gone = cancel;
+    this.#onDisconnect = cancel;
   }
 
-  invite(): void {
-    // nobody waits to be asked: the body is there
+  sendContinue(): void {
+    // The body has already been received.
   }
 
   endWhenIdle(): void {
@@ -120,14 +126,17 @@ class ExpressConnection implements CallSource {
     this.#socket.destroy();
   }
 
-  /** What came into the shared buffer. A connection that was handed on gets it as its stream, should its parser leave that to the stream. */
-  readonly #take = (bytes: Buffer): boolean => {
-    if (this.#left) return this.#socket.push(Buffer.from(bytes));
+  /**
+   * Handles data in the shared read buffer. After handoff, it pushes the data to the socket's
+   * stream, in case the HTTP parser reads from there.
+   */
+  readonly #onSharedRead = (bytes: Buffer): boolean => {
+    if (this.#handedOff) return this.#socket.push(Buffer.from(bytes));
     this.#onData(bytes);
     return true;
   };
 
-  /** The chunk is not ours to keep. */
+  /** Handles received data. The chunk's buffer is reused, so it must be copied to be retained. */
   readonly #onData = (chunk: Buffer): void => {
     if (this.#busy) {
       this.#socket.pause();
@@ -136,100 +145,102 @@ class ExpressConnection implements CallSource {
       else this.#waiting = this.#waiting === undefined ? Buffer.from(chunk) : Buffer.concat([this.#waiting, chunk]);
       return;
     }
-    const request = this.#begun === undefined ? readPlain(chunk, this.#headers) : undefined;
-    if (request === undefined || !this.#serve(request)) this.#pass(Buffer.from(chunk));
+    const request = this.#partialHead === undefined ? parsePlainRequest(chunk, this.#headers) : undefined;
+    if (request === undefined || !this.#serve(request)) this.#handOffWhenComplete(Buffer.from(chunk));
   };
 
-  /** Hands a request to node:http as soon as its head is there. */
-  #pass(more: Buffer): void {
-    const bytes = this.#begun === undefined ? more : Buffer.concat([this.#begun.bytes, more]);
-    this.#begun?.late[Symbol.dispose]();
-    this.#begun = undefined;
-    const whole = withPlainHead(bytes);
-    if (whole !== undefined) return this.#handOn(withPlainLine(whole));
-    const late = this.#context.routeContext.platform.clock.after(HEAD_TIMEOUT_MS, () => this.#handOn(bytes)); // which has a time of its own for it
-    this.#begun = { bytes, late };
+  /** Hands a request to node:http once its head is complete. */
+  #handOffWhenComplete(more: Buffer): void {
+    const bytes = this.#partialHead === undefined ? more : Buffer.concat([this.#partialHead.bytes, more]);
+    this.#partialHead?.late[Symbol.dispose]();
+    this.#partialHead = undefined;
+    const whole = normalizeRequestHead(bytes);
+    if (whole !== undefined) return this.#handOff(normalizeRequestLine(whole));
+    // node:http then applies its own timeout.
+    const late = this.#context.routeContext.platform.clock.after(HEAD_TIMEOUT_MS, () => this.#handOff(bytes));
+    this.#partialHead = { bytes, late };
   }
 
-  /** A client that has finished speaking may still be listening (RFC 9293 §3.6). */
+  /** A client that closed its sending side may still be reading (RFC 9293 §3.6). */
   readonly #onEnd = (): void => {
-    if (this.#begun !== undefined) this.#socket.end(refusal());
+    if (this.#partialHead !== undefined) this.#socket.end(formatProtocolError());
     else this.endWhenIdle();
-    if (this.#busy) askHalfOpen(this.#socket, this.#context.routeContext.platform.clock, () => (this.#busy ? letterOfHead(this.#said++) : undefined));
+    if (this.#busy) probeHalfOpen(this.#socket, this.#context.routeContext.platform.clock, () => (this.#busy ? getStatusLineByte(this.#probedBytes++) : undefined));
   };
 
   readonly #onClose = (): void => {
-    this.#begun?.late[Symbol.dispose]();
+    this.#partialHead?.late[Symbol.dispose]();
     this.#leave(undefined);
-    this.#gone?.();
-    this.#gone = undefined;
+    this.#onDisconnect?.();
+    this.#onDisconnect = undefined;
   };
 
-  #handOn(bytes: Buffer): void {
+  #handOff(bytes: Buffer): void {
     const socket = this.#socket;
-    this.#left = true;
+    this.#handedOff = true;
     socket.removeListener("data", this.#onData);
     socket.removeListener("end", this.#onEnd);
     socket.removeListener("close", this.#onClose);
     socket.removeListener("error", ignore);
     this.#leave(bytes);
-    socket.resume(); // it was paused when something came ahead of its turn
+    socket.resume(); // A pipelined request may have paused it.
   }
 
-  /** False when it is for node:http after all. */
+  /** Serves a request. Returns false if node:http must handle it instead. */
   #serve(request: PlainRequest): boolean {
     const { routeContext, table } = this.#context;
-    const resolved = resolve(request.target, table);
-    if (resolved.kind !== "endpoint" || !EXPRESS_PATHS.some((path) => resolved.path.startsWith(path))) return false;
+    const resolved = resolveRequestTarget(request.target, table);
+    if (resolved.kind !== "endpoint" || !FAST_PATH_PREFIXES.some((path) => resolved.path.startsWith(path))) return false;
     const route = resolved.endpoint.byMethod.get(request.method);
     const query = Query.parse(resolved.rawQuery);
-    if (route === undefined || query === undefined || !takesBody(route, request.body, this.#context)) return false;
+    if (route === undefined || query === undefined || !acceptsBody(route, request.body, this.#context)) return false;
     this.method = request.method;
     this.url = request.target;
     this.#headers = request.headers;
     const call = new Call({ path: resolved.path, rest: resolved.rest, query }, this);
     call.body = request.body;
     this.#busy = true;
-    const began = routeContext.platform.clock.now();
-    const manner = { pretty: query.has("pretty") || routeContext.config.alwaysPretty, zip: request.headers.takesGzip };
-    runCollected(route, call, routeContext, this.#context.gate, (answer) => {
-      this.#gone = undefined;
+    const startedAt = routeContext.platform.clock.now();
+    const format = { pretty: query.has("pretty") || routeContext.config.alwaysPretty, zip: request.headers.takesGzip };
+    runCollected(route, call, routeContext, this.#context.gate, (response) => {
+      this.#onDisconnect = undefined;
       let sending: Promise<void> | undefined;
       try {
-        sending = this.#send(answer, manner);
+        sending = this.#send(response, format);
       } catch (error) {
-        sending = this.#send(failed(error, call, routeContext), { ...manner, pretty: false }); // nothing was sent: the text could not be made
+        // Formatting failed, so nothing was sent yet.
+        sending = this.#send(handleRequestError(error, call, routeContext), { ...format, pretty: false });
       }
-      recordRequest(resolved.endpoint, call, answer.status, began, this.#context);
+      recordRequest(resolved.endpoint, call, response.status, startedAt, this.#context);
       if (sending === undefined) this.#next();
       else void sending.then(() => this.#next());
     });
     return true;
   }
 
-  /** `undefined` when it has been sent. */
-  #send(answer: Answer, manner: Manner): Promise<void> | undefined {
+  /** Sends a response. Returns `undefined` if it was sent synchronously. */
+  #send(response: RouteResponse, format: ResponseFormat): Promise<void> | undefined {
     if (this.#socket.destroyed) return undefined;
-    const written = this.#writer.write(answer, manner);
+    const written = this.#writer.write(response, format);
     if (written instanceof Promise) return written.then((bytes) => this.#write(bytes));
     if (written === undefined)
-      this.#socket.destroy(); // a stream: no route of these paths has one
+      this.#socket.destroy(); // Fast path routes never stream.
     else this.#write(written);
     return undefined;
   }
 
-  #write({ head, body }: Written): void {
+  #write({ head, body }: EncodedResponse): void {
     if (this.#socket.destroyed) return;
     if (body !== undefined) this.#socket.cork();
-    this.#socket.write(this.#said === 0 ? head : head.subarray(this.#said));
+    this.#socket.write(this.#probedBytes === 0 ? head : head.subarray(this.#probedBytes));
     if (body !== undefined) {
       this.#socket.write(body);
       this.#socket.uncork();
     }
-    if (this.#socket.writableLength > EXPRESS_BACKLOG_BYTES) this.#waitForReader();
+    if (this.#socket.writableLength > FAST_PATH_BACKLOG_BYTES) this.#waitForReader();
   }
 
-  /** A client that asks and does not read is not asked for more. */
+  /** Stops reading requests until the client has read the pending responses. */
   #waitForReader(): void {
     this.#socket.pause();
     this.#socket.once("drain", () => {
@@ -244,19 +255,19 @@ class ExpressConnection implements CallSource {
     else if (this.#waiting !== undefined) {
       const waiting = this.#waiting;
       this.#waiting = undefined;
-      this.#pass(waiting);
-      if (!this.#left) this.#socket.resume();
+      this.#handOffWhenComplete(waiting);
+      if (!this.#handedOff) this.#socket.resume();
     } else if (!this.#readsShared && !this.#socket.writableNeedDrain) this.#socket.resume();
     else if (!this.#readsShared) this.#waitForReader();
   }
 }
 
-function takesBody(route: Route, body: Buffer, { routeContext }: HttpContext): boolean {
+function acceptsBody(route: Route, body: Buffer, { routeContext }: HttpContext): boolean {
   if (route.body.kind === "none") return body.length === 0;
   return route.body.kind === "collect" && body.length <= route.body.limit(routeContext.config).announced;
 }
 
 const NO_STREAM: AsyncIterable<Uint8Array> = { [Symbol.asyncIterator]: () => ({ next: () => Promise.resolve({ done: true, value: undefined }) }) };
 
-/** Errors of a socket are followed by its close, which is dealt with. */
+/** Ignores socket errors, because the `close` event that follows handles cleanup. */
 function ignore(): void {}

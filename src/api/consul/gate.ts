@@ -1,18 +1,18 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { matchesAnySubnet, parseCidr, type Subnet } from "../../lib/util/subnet.ts";
-import type { HttpConfig } from "./ports.ts";
+import type { HttpConfig } from "./interfaces.ts";
 
 interface Limits {
   admit(remoteAddress: string | undefined): void;
 }
 
-/** Who may do what by configuration, and how often: `http_config.block_endpoints`, `allow_write_http_from`, and limits for each client. */
+/** Enforces `http_config.block_endpoints`, `allow_write_http_from` and the per-client limits. */
 export class Gate {
   readonly #blocked: readonly string[];
   readonly #writers: readonly Subnet[] | undefined;
   readonly #limits: Limits | undefined;
 
-  /** Without `limits`: for what the agent asks itself, on behalf of a request that was counted. */
+  /** Omit `limits` for internal requests made on behalf of a request that was already counted. */
   constructor(config: Pick<HttpConfig, "blockEndpoints" | "allowWriteHttpFrom">, limits?: Limits) {
     this.#limits = limits;
     this.#blocked = config.blockEndpoints;
@@ -23,12 +23,12 @@ export class Gate {
     return this.#blocked.length > 0 && this.#blocked.some((prefix) => path.startsWith(prefix));
   }
 
-  /** Counts a request. Throws `too-many-requests` when its client has had more than it may. */
+  /** Counts a request. Throws `too-many-requests` if the client exceeds a limit. */
   admit(remoteAddress: string | undefined): void {
     this.#limits?.admit(remoteAddress);
   }
 
-  /** Throws `permission-denied` when this client may only read. */
+  /** Throws `permission-denied` if this address is not allowed to write. */
   checkWrite(remoteAddress: string | undefined): void {
     if (this.#writers === undefined) return;
     if (!matchesAnySubnet(this.#writers, remoteAddress ?? "")) {
@@ -37,8 +37,8 @@ export class Gate {
   }
 }
 
-/** An IPv4 address as such, also when it came to a socket for both. */
-export function plainAddress(address: string): string {
+/** Converts an IPv4-mapped IPv6 address to IPv4. Other addresses are returned unchanged. */
+export function unmapIpv4Address(address: string): string {
   return address.startsWith("::ffff:") && address.includes(".") ? address.slice(7) : address;
 }
 

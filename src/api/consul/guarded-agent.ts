@@ -1,53 +1,53 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
 import type { CheckDefinition, LocalCheck, ServiceDefinition } from "../../model/index.ts";
-import type { AgentPort, EventPort, LocalPort } from "./ports.ts";
+import type { AgentApi, UserEventService, LocalRegistry } from "./interfaces.ts";
 
-/** The agent as the holder of a token may see and change it. Consul docs, ACL rules: agent, node and service rules. */
-export function guardedAgent(agent: AgentPort, may: Authorizer, nodeName: string): AgentPort {
-  const onAgent = (access: "read" | "write"): void => need(may, may.allows("agent", nodeName, access));
+/** Wraps the agent so that every operation enforces the token's ACL rules. */
+export function guardedAgent(agent: AgentApi, may: Authorizer, nodeName: string): AgentApi {
+  const requireAgentAccess = (access: "read" | "write"): void => requirePermission(may, may.allows("agent", nodeName, access));
   return {
     get metrics() {
-      onAgent("read");
+      requireAgentAccess("read");
       return agent.metrics;
     },
     get profiler() {
-      need(may, may.allowsGlobal("operator", "read"));
+      requirePermission(may, may.allowsGlobal("operator", "read"));
       return agent.profiler;
     },
     events: guardedEvents(agent.events, may),
     local: guardedLocal(agent.local, may, nodeName),
     async self() {
-      onAgent("read");
+      requireAgentAccess("read");
       return agent.self();
     },
     members: async (options) => (await agent.members(options)).filter(({ name }) => may.allows("node", name, "read")),
     suspicions: (options) => agent.suspicions(options).filter(({ name }) => may.allows("node", name, "read")),
     async join(addresses, options) {
-      onAgent("write");
+      requireAgentAccess("write");
       return agent.join(addresses, options);
     },
     async forceLeave(name, options) {
-      need(may, may.allowsGlobal("operator", "write"));
+      requirePermission(may, may.allowsGlobal("operator", "write"));
       return agent.forceLeave(name, options);
     },
     async host() {
-      need(may, may.allowsGlobal("operator", "read"));
+      requirePermission(may, may.allowsGlobal("operator", "read"));
       return agent.host();
     },
     async reload() {
-      onAgent("write");
+      requireAgentAccess("write");
       return agent.reload();
     },
     async leave() {
-      onAgent("write");
+      requireAgentAccess("write");
       return agent.leave();
     },
   };
 }
 
-/** Servers decide who may fire. */
-function guardedEvents(events: EventPort, may: Authorizer): EventPort {
+/** Filters events by ACL. Firing an event is authorized by the servers. */
+function guardedEvents(events: UserEventService, may: Authorizer): UserEventService {
   return {
     fire: (event) => events.fire(event),
     recent: () => events.recent().filter(({ name }) => may.allows("event", name, "read")),
@@ -55,24 +55,24 @@ function guardedEvents(events: EventPort, may: Authorizer): EventPort {
   };
 }
 
-function guardedLocal(local: LocalPort, may: Authorizer, nodeName: string): LocalPort {
-  const onService = (name: string): void => need(may, may.allows("service", name, "write"), `Missing service:write on ${name}`);
-  const onNode = (): void => need(may, may.allows("node", nodeName, "write"), `Missing node:write on ${nodeName}`);
-  const onPrograms = (checks: readonly CheckDefinition[]): void => {
-    if (checks.some(({ args }) => args.length > 0)) need(may, may.allowsGlobal("host", "write"), "Missing host:write for a check that runs a program");
+function guardedLocal(local: LocalRegistry, may: Authorizer, nodeName: string): LocalRegistry {
+  const onService = (name: string): void => requirePermission(may, may.allows("service", name, "write"), `Missing service:write on ${name}`);
+  const requireNodeWrite = (): void => requirePermission(may, may.allows("node", nodeName, "write"), `Missing node:write on ${nodeName}`);
+  const authorizeScriptChecks = (checks: readonly CheckDefinition[]): void => {
+    if (checks.some(({ args }) => args.length > 0)) requirePermission(may, may.allowsGlobal("host", "write"), "Missing host:write for a check that runs a program");
   };
-  const nameOf = (id: string): string | undefined => local.service(id)?.service.service;
-  const onCheck = ({ serviceId }: Pick<LocalCheck, "serviceId">): void => {
-    const name = nameOf(serviceId);
-    if (name === undefined) onNode();
+  const getServiceName = (id: string): string | undefined => local.service(id)?.service.service;
+  const authorizeCheck = ({ serviceId }: Pick<LocalCheck, "serviceId">): void => {
+    const name = getServiceName(serviceId);
+    if (name === undefined) requireNodeWrite();
     else onService(name);
   };
-  const onKnownCheck = (id: string): void => {
+  const authorizeExistingCheck = (id: string): void => {
     const check = local.checks("").find(({ checkId }) => checkId === id);
-    if (check !== undefined) onCheck(check);
+    if (check !== undefined) authorizeCheck(check);
   };
-  const onKnownService = (id: string): void => {
-    const name = nameOf(id);
+  const authorizeExistingService = (id: string): void => {
+    const name = getServiceName(id);
     if (name !== undefined) onService(name);
   };
   return {
@@ -81,63 +81,66 @@ function guardedLocal(local: LocalPort, may: Authorizer, nodeName: string): Loca
       local
         .checks(filter)
         .filter(({ serviceId, serviceName }) => (serviceId === "" ? may.allows("node", nodeName, "read") : may.allows("service", serviceName, "read"))),
-    // Who may see a service may know how it fares, also where that is for the node's sake.
+    // Read access to a service includes the node checks that affect its health.
     checksOf(serviceId) {
-      const name = nameOf(serviceId);
+      const name = getServiceName(serviceId);
       return name !== undefined && may.allows("service", name, "read") ? local.checksOf(serviceId) : [];
     },
     service(id) {
       const found = local.service(id);
-      need(may, found === undefined || may.allows("service", found.service.service, "read"));
+      requirePermission(may, found === undefined || may.allows("service", found.service.service, "read"));
       return found;
     },
     onService: (id, run) => local.onService(id, run),
     async registerService(service, how) {
       onService(service.name);
-      onKnownService(service.id === "" ? service.name : service.id);
-      onPrograms(checksOf(service));
+      authorizeExistingService(service.id === "" ? service.name : service.id);
+      authorizeScriptChecks(checksOf(service));
       return local.registerService(service, how);
     },
     async deregisterService(id) {
-      onKnownService(id);
+      authorizeExistingService(id);
       return local.deregisterService(id);
     },
     async registerCheck(check) {
-      onCheck(check);
-      onKnownCheck(check.id);
-      onPrograms([check]);
+      authorizeCheck(check);
+      authorizeExistingCheck(check.id);
+      authorizeScriptChecks([check]);
       return local.registerCheck(check);
     },
     async deregisterCheck(id) {
-      onKnownCheck(id);
+      authorizeExistingCheck(id);
       return local.deregisterCheck(id);
     },
     async report(checkId, status, text) {
-      onKnownCheck(checkId);
+      authorizeExistingCheck(checkId);
       return local.report(checkId, status, text);
     },
     transitions(checkId) {
       const check = local.checks("").find((one) => one.checkId === checkId);
-      need(may, check === undefined || (check.serviceId === "" ? may.allows("node", nodeName, "read") : may.allows("service", check.serviceName, "read")));
+      requirePermission(may, check === undefined || (check.serviceId === "" ? may.allows("node", nodeName, "read") : may.allows("service", check.serviceName, "read")));
       return local.transitions(checkId);
     },
     async serviceMaintenance(id, request) {
-      onKnownService(id);
+      authorizeExistingService(id);
       return local.serviceMaintenance(id, request);
     },
     async nodeMaintenance(request) {
-      need(may, may.allows("node", nodeName, "write"));
+      requirePermission(may, may.allows("node", nodeName, "write"));
       return local.nodeMaintenance(request);
     },
   };
 }
 
-/** Those of its sidecar too. */
+/** Returns the checks of a service and its sidecar. */
 function checksOf({ checks, connect }: ServiceDefinition): readonly CheckDefinition[] {
   return connect?.sidecar === undefined ? checks : [...checks, ...checksOf(connect.sidecar)];
 }
 
-/** Throws `permission-denied` with Consul's text. `allowed`: what `may` has just said. */
-export function need(may: Authorizer, allowed: boolean, missing = ""): void {
+/**
+ * Throws `permission-denied` with Consul's message unless `allowed`, which must be the result of
+ * the latest check on `may`.
+ */
+export function requirePermission(may: Authorizer, allowed: boolean, missing = ""): void {
   if (!allowed) throw new KvorumError("permission-denied", missing === "" ? "Permission denied" : `Permission denied: ${missing}`, { detail: may.lastDenial });
 }

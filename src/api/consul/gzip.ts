@@ -1,48 +1,59 @@
 import { promisify } from "node:util";
 import { gzip, gzipSync } from "node:zlib";
 import { exactCopy } from "../../lib/util/byte-collector.ts";
-import { KEPT_LISTS_BYTES, SYNC_GZIP_BYTES } from "./limits.ts";
+import { LIST_CACHE_BYTES, SYNC_GZIP_BYTES } from "./limits.ts";
 
-type Zipped = Uint8Array | Promise<Uint8Array>;
+type GzipResult = Uint8Array | Promise<Uint8Array>;
 
-const gzipBeside = promisify(gzip);
-/** Of bytes that are sent again and again, such as a list in which nothing changes. */
-const ofBytes = new WeakMap<Uint8Array, Zipped>();
-let last: { readonly text: string; readonly zipped: Zipped } | undefined;
+const gzipAsync = promisify(gzip);
+/**
+ * Caches the compressed form of buffers that are sent repeatedly, such as an unchanged key list.
+ */
+const bufferCache = new WeakMap<Uint8Array, GzipResult>();
+let last: { readonly text: string; readonly zipped: GzipResult } | undefined;
 
-/** A body compressed; once for all who are answered the same in a row, as those are who waited for one change. Long ones are compressed beside the loop. */
-export function zippedOnce(body: string | Uint8Array): Zipped {
+/**
+ * Compresses a body, reusing the result for consecutive identical responses. Large bodies are
+ * compressed in the thread pool.
+ */
+export function gzipCached(body: string | Uint8Array): GzipResult {
   if (typeof body === "string") {
-    if (body.length > KEPT_LISTS_BYTES) return zip(Buffer.from(body));
-    if (last?.text !== body) last = { text: body, zipped: zip(Buffer.from(body)) };
+    if (body.length > LIST_CACHE_BYTES) return compress(Buffer.from(body));
+    if (last?.text !== body) last = { text: body, zipped: compress(Buffer.from(body)) };
     return last.zipped;
   }
-  const known = ofBytes.get(body);
+  const known = bufferCache.get(body);
   if (known !== undefined) return known;
-  const zipped = zip(body);
-  ofBytes.set(body, zipped);
+  const zipped = compress(body);
+  bufferCache.set(body, zipped);
   return zipped;
 }
 
-function zip(bytes: Uint8Array): Zipped {
+function compress(bytes: Uint8Array): GzipResult {
   // zlib returns a view of its 16 KiB output buffer, which a cached result would keep alive.
-  return bytes.byteLength <= SYNC_GZIP_BYTES ? exactCopy(gzipSync(bytes)) : gzipBeside(bytes).then(exactCopy);
+  return bytes.byteLength <= SYNC_GZIP_BYTES ? exactCopy(gzipSync(bytes)) : gzipAsync(bytes).then(exactCopy);
 }
 
-/** Whether a client takes gzip, by its `Accept-Encoding`: a weight above 0 counts, `*` does not, as in Consul's handler. */
+/**
+ * Returns whether `Accept-Encoding` allows gzip. As in Consul, gzip needs a weight above 0, and `*`
+ * does not count.
+ */
 export function acceptsGzip(header: string | string[] | undefined): boolean {
   if (header === undefined || header.length === 0) return false;
   const text = typeof header === "string" ? header : header.join(",");
   let accepted = false;
   for (const part of text.split(",")) {
     const [coding = "", ...settings] = part.split(";").map((piece) => piece.trim());
-    if (coding.toLowerCase() === "gzip") accepted = weightOf(settings) > 0;
+    if (coding.toLowerCase() === "gzip") accepted = parseWeight(settings) > 0;
   }
   return accepted;
 }
 
-/** The last setting decides, even when it is no weight; a weight that is no number takes the coding out. */
-function weightOf(settings: readonly string[]): number {
+/**
+ * Returns the `q` weight of an encoding. The last parameter decides, even if it is not a weight. An
+ * invalid weight yields 0.
+ */
+function parseWeight(settings: readonly string[]): number {
   let weight = 1;
   for (const setting of settings) {
     if (!setting.startsWith("q=")) {

@@ -1,3 +1,3 @@
-export * from "./ports.ts";
-export type { Credentials, HttpsOptions } from "./secure.ts";
+export * from "./interfaces.ts";
+export type { Credentials, HttpsOptions } from "./https.ts";
 export { startHttp } from "./server.ts";

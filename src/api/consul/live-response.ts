@@ -1,7 +1,7 @@
 import type { Writable } from "node:stream";
 import { constants, createGzip, type Gzip } from "node:zlib";
 import { quoteJson } from "../../lib/util/json.ts";
-import type { Live, LiveSink } from "./answer.ts";
+import type { LiveBody, LiveSink } from "./route-response.ts";
 import { MAX_STREAM_BACKLOG_BYTES } from "./limits.ts";
 
 /** Formats the last server-sent event of a stream that the agent ends. */
@@ -19,7 +19,7 @@ export function createStreamCompressor(response: Writable): Gzip {
 }
 
 /** Sends a live body until it ends or the client disconnects. */
-export function sendLive(live: Live, response: Writable, zip: boolean): void {
+export function sendLive(live: LiveBody, response: Writable, zip: boolean): void {
   new LiveResponse(response, zip).start(live);
 }
 
@@ -43,7 +43,7 @@ class LiveResponse implements LiveSink {
     response.once("close", () => this.#stop());
   }
 
-  start(live: Live): void {
+  start(live: LiveBody): void {
     this.#listener = live.listen(this);
     if (this.#ended) this.#stop();
   }

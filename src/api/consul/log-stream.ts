@@ -1,5 +1,5 @@
 import type { LogLevel, LogLine } from "../../lib/platform/index.ts";
-import type { Live } from "./answer.ts";
+import type { LiveBody } from "./route-response.ts";
 import { DROPPED_LINES_RETRY_MS } from "./limits.ts";
 import type { RouteContext } from "./route.ts";
 
@@ -7,7 +7,7 @@ import type { RouteContext } from "./route.ts";
  * Streams the agent's log. Logging cannot wait for a slow client, so lines are dropped instead, and
  * a warning with their number takes their place once the client has caught up.
  */
-export function streamLog({ log, clock }: RouteContext["platform"], level: LogLevel, format: (line: LogLine) => string): Live {
+export function streamLog({ log, clock }: RouteContext["platform"], level: LogLevel, format: (line: LogLine) => string): LiveBody {
   return {
     listen(sink) {
       let dropped = 0;

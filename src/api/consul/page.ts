@@ -1,26 +1,29 @@
 import { version } from "../../model/index.ts";
-import type { HttpConfig } from "./ports.ts";
+import type { HttpConfig } from "./interfaces.ts";
 import { uiFiles } from "./ui-files.ts";
 
-/** What the browser lets the page do: nothing but show the agent's own files and ask the agent. It stands in the page, as Consul's answers have no such header. */
-const POLICY =
+/**
+ * Content Security Policy that restricts the page to the agent's own assets and API. It is set in a
+ * meta tag, because Consul sends no such header.
+ */
+const CONTENT_SECURITY_POLICY =
   "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data:; connect-src 'self'; base-uri 'self'; form-action 'none'; require-trusted-types-for 'script'";
 
 /**
- * The page below `/ui/`, the same for all addresses there: what it shows it takes from the address. All that it asks for is relative to its base, so that a
- * proxy may put it below any path.
+ * Renders the HTML shell for every path under `/ui/`; routing happens in the browser. All URLs are
+ * relative to the base URL, so a proxy can serve the UI under any path.
  */
-export function pageOf(config: Pick<HttpConfig, "nodeName" | "datacenter" | "uiContentPath" | "accessControl">, path: string): string {
+export function renderUiPage(config: Pick<HttpConfig, "nodeName" | "datacenter" | "uiContentPath" | "accessControl">, path: string): string {
   const up = "../".repeat(path.split("/").length - 2);
   const { script, style } = uiFiles();
   const ui = config.uiContentPath.slice(1);
   const meta = { ui, datacenter: config.datacenter, version, access: config.accessControl ? "on" : "off" };
-  const file = (name: string): string => escapeHtml(`${ui}${ASSETS}${name}`);
+  const file = (name: string): string => escapeHtml(`${ui}${UI_ASSETS_PATH}${name}`);
   return `<!doctype html>
 <html lang="en">
 <head>
 <meta charset="utf-8">
-<meta http-equiv="Content-Security-Policy" content="${POLICY}">
+<meta http-equiv="Content-Security-Policy" content="${CONTENT_SECURITY_POLICY}">
 <base href="${up === "" ? "./" : up}">
 <meta name="viewport" content="width=device-width">
 ${Object.entries(meta)
@@ -39,8 +42,8 @@ ${Object.entries(meta)
 `;
 }
 
-/** Below the path of the pages; no datacenter is called so. */
-export const ASSETS = "_/";
+/** Asset directory under the UI path. It cannot collide with a datacenter name. */
+export const UI_ASSETS_PATH = "_/";
 
 const HTML: Readonly<Record<string, string>> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&quot;" };
 

@@ -1,36 +1,45 @@
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import { unescapeBytes } from "./query.ts";
 
-/** The target of a request line, taken apart. */
+/** A parsed request target. */
 export interface Target {
   /** `http://host` of an absolute target, otherwise empty. */
   readonly origin: string;
-  /** Percent escapes undone. */
+  /** The percent-decoded path. */
   readonly path: ByteString;
-  /** Where the path as it came has `//`, `.` or `..`: the same without them. An escaped slash or dot is part of a name. */
+  /**
+   * The normalized raw path, if it contained `//`, `.` or `..`. Escaped slashes and dots are
+   * treated as part of a name.
+   */
   readonly cleaned: string | undefined;
-  /** As it came. */
+  /** The raw query string. */
   readonly query: string;
 }
 
-/** `undefined` when it is no path and no URL, or an escape in the path is broken: what Go's net/http refuses. */
+/**
+ * Parses a request target. Returns `undefined` if Go's net/http would reject it: it is neither a
+ * path nor a URL, or has an invalid escape.
+ */
 export function parseTarget(raw: string): Target | undefined {
-  const origin = raw.startsWith("/") ? "" : originOf(raw);
+  const origin = raw.startsWith("/") ? "" : parseOrigin(raw);
   if (origin === undefined) return undefined;
   const mark = raw.indexOf("?", origin.length);
   const end = mark === -1 ? raw.length : mark;
-  const given = raw.slice(origin.length, end);
-  const path = unescapeBytes(given, false);
+  const rawPath = raw.slice(origin.length, end);
+  const path = unescapeBytes(rawPath, false);
   if (path === undefined) return undefined;
-  const clean = cleanPath(given);
-  return { origin, path, cleaned: clean === given ? undefined : clean, query: mark === -1 ? "" : raw.slice(mark + 1) };
+  const clean = cleanPath(rawPath);
+  return { origin, path, cleaned: clean === rawPath ? undefined : clean, query: mark === -1 ? "" : raw.slice(mark + 1) };
 }
 
-function originOf(raw: string): string | undefined {
+function parseOrigin(raw: string): string | undefined {
   return /^[a-zA-Z][a-zA-Z0-9+.-]*:\/\/[^/?]*/.exec(raw)?.[0];
 }
 
-/** What Go's `ServeMux` makes of a path: no `//`, `.` or `..`, one slash in front, a slash at the end where there was one. */
+/**
+ * Normalizes a path like Go's `ServeMux`: resolves `//`, `.` and `..`, adds a leading slash and
+ * preserves a trailing one.
+ */
 export function cleanPath<T extends string>(path: T): T {
   if (path.startsWith("/") && !path.includes("//") && !path.includes("/.")) return path;
   const parts: string[] = [];
@@ -40,10 +49,11 @@ export function cleanPath<T extends string>(path: T): T {
     else parts.push(part);
   }
   const clean = `/${parts.join("/")}`;
-  return (path.endsWith("/") && clean !== "/" ? `${clean}/` : clean) as T; // of a byte string one again
+  // A byte string remains a byte string.
+  return (path.endsWith("/") && clean !== "/" ? `${clean}/` : clean) as T;
 }
 
-/** Escapes a path as Go's `URL.EscapedPath`; escapes that are there stay. */
+/** Escapes a path like Go's `URL.EscapedPath`, preserving existing escapes. */
 export function escapePath(path: string): string {
   return path.replace(/%(?![0-9A-Fa-f]{2})|[^%A-Za-z0-9\-_.~$&+,/:;=@]/g, (char) => `%${char.charCodeAt(0).toString(16).toUpperCase().padStart(2, "0")}`);
 }

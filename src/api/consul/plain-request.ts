@@ -1,15 +1,15 @@
 import { flatString } from "../../lib/util/flat-string.ts";
 import { acceptsGzip } from "./gzip.ts";
-import { isHost } from "./head.ts";
-import { EXPRESS_HEAD_BYTES } from "./limits.ts";
+import { isValidHostHeader } from "./head.ts";
+import { FAST_PATH_HEAD_BYTES } from "./limits.ts";
 
-/** Headers of a request, names in small letters. */
+/** Request headers with lowercase names. */
 export class PlainHeaders {
-  /** The lines as they came: the next request of a connection mostly has the same. */
+  /** The raw header block, kept because the next request on a connection usually repeats it. */
   readonly block: string;
   /** `Content-Length`; 0 when there is none. */
   readonly bodyBytes: number;
-  /** By `Accept-Encoding`. */
+  /** True if `Accept-Encoding` allows gzip. */
   readonly takesGzip: boolean;
   readonly #names: readonly string[];
   readonly #values: readonly string[];
@@ -22,7 +22,7 @@ export class PlainHeaders {
     this.takesGzip = acceptsGzip(this.get("accept-encoding"));
   }
 
-  /** `undefined` when there is anything in them that is better left to node:http. */
+  /** Parses a header block. Returns `undefined` if node:http should handle the request. */
   static parse(block: string): PlainHeaders | undefined {
     const names: string[] = [];
     const values: string[] = [];
@@ -31,7 +31,7 @@ export class PlainHeaders {
       if (parts === null) return undefined;
       const name = (parts[1] ?? "").toLowerCase();
       const value = parts[2] ?? "";
-      if (names.includes(name) || !isPlain(name, value)) return undefined;
+      if (names.includes(name) || !isSupportedHeader(name, value)) return undefined;
       names.push(name);
       values.push(flatString(value));
     }
@@ -46,7 +46,7 @@ export class PlainHeaders {
   }
 }
 
-/** A request that came whole, in one piece, with nothing about it that needs thought. */
+/** A simple request that arrived complete in a single chunk. */
 export interface PlainRequest {
   readonly method: string;
   readonly target: string;
@@ -55,56 +55,62 @@ export interface PlainRequest {
 }
 
 const NO_BODY = Buffer.alloc(0);
-/** Bytes beyond ASCII come as they are from people's programs (curl), as letters of UTF-8. */
+/** Allows non-ASCII bytes, because clients such as curl send UTF-8 unescaped. */
 const REQUEST_LINE = /^(GET|PUT|DELETE) (\/v1\/[!-~\x80-\xff]*) HTTP\/1\.[1-9]$/;
 const RAW_LINE = /^([A-Z]+ [!-~\x80-\xff]* HTTP\/)0*1\.0*([0-9]+)$/;
 const RAW_BYTE = /[\x80-\xff]/g;
 const LINE = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+):[ \t]*([ -~]*?)[ \t]*$/;
 
-/** Reads a chunk as one plain request, of which nothing stays in it; `undefined` when it is anything else. `before` are the headers of the connection's last one. */
-export function readPlain(chunk: Buffer, before: PlainHeaders | undefined): PlainRequest | undefined {
-  const text = chunk.toString("latin1", 0, Math.min(chunk.length, EXPRESS_HEAD_BYTES));
+/**
+ * Parses a chunk as exactly one simple request, or returns `undefined`. The result does not
+ * reference the chunk. `previous` holds the headers of the connection's previous request.
+ */
+export function parsePlainRequest(chunk: Buffer, previous: PlainHeaders | undefined): PlainRequest | undefined {
+  const text = chunk.toString("latin1", 0, Math.min(chunk.length, FAST_PATH_HEAD_BYTES));
   const lineEnd = text.indexOf("\r\n");
   const end = text.indexOf("\r\n\r\n", lineEnd);
   if (end === -1 || end === lineEnd) return undefined;
   const line = REQUEST_LINE.exec(text.slice(0, lineEnd));
   if (line === null) return undefined;
   const block = text.slice(lineEnd + 2, end);
-  const headers = before?.block === block ? before : PlainHeaders.parse(block);
+  const headers = previous?.block === block ? previous : PlainHeaders.parse(block);
   if (headers === undefined || chunk.length !== end + 4 + headers.bodyBytes) return undefined;
   const [, method = "", raw = ""] = line;
-  const target = escaped(raw);
+  const target = escapeNonAscii(raw);
   if (headers.bodyBytes > 0 && method !== "PUT") return undefined;
   return { method, target, headers, body: headers.bodyBytes === 0 ? NO_BODY : Buffer.from(chunk.subarray(end + 4)) };
 }
 
 /**
- * The same request with a first line that node:http takes, as Go's server does: bytes beyond ASCII in the target are escaped, and any version above
- * 1.1 is 1.1. Anything else comes back as it is.
+ * Rewrites a request line that Go accepts but node:http does not: escapes non-ASCII bytes and
+ * treats versions above 1.1 as 1.1. Other requests are returned unchanged.
  */
-export function withPlainLine(chunk: Buffer): Buffer {
-  const lineEnd = chunk.subarray(0, EXPRESS_HEAD_BYTES).indexOf("\r\n");
+export function normalizeRequestLine(chunk: Buffer): Buffer {
+  const lineEnd = chunk.subarray(0, FAST_PATH_HEAD_BYTES).indexOf("\r\n");
   const line = chunk.toString("latin1", 0, Math.max(0, lineEnd));
-  const [, before, minor] = RAW_LINE.exec(line) ?? [];
-  if (before === undefined) return chunk;
-  const plain = `${escaped(before)}1.${minor === "0" ? "0" : "1"}`;
+  const [, previous, minor] = RAW_LINE.exec(line) ?? [];
+  if (previous === undefined) return chunk;
+  const plain = `${escapeNonAscii(previous)}1.${minor === "0" ? "0" : "1"}`;
   return plain === line ? chunk : Buffer.concat([Buffer.from(plain, "latin1"), chunk.subarray(lineEnd)]);
 }
 
-function escaped(latin1: string): string {
+function escapeNonAscii(latin1: string): string {
   if (latin1.search(RAW_BYTE) === -1) return latin1;
   return latin1.replace(RAW_BYTE, (byte) => `%${byte.charCodeAt(0).toString(16).toUpperCase()}`);
 }
 
-/** Whether a header leaves the request plain: no other framing, no other protocol, nothing to be asked back. */
-function isPlain(name: string, value: string): boolean {
+/**
+ * Returns whether the fast path supports a header. It does not support other framing, protocol
+ * upgrades or `Expect`.
+ */
+function isSupportedHeader(name: string, value: string): boolean {
   switch (name) {
     case "content-length":
       return /^[0-9]{1,9}$/.test(value);
     case "connection":
       return value.toLowerCase() === "keep-alive";
     case "host":
-      return value !== "" && isHost(value);
+      return value !== "" && isValidHostHeader(value);
     case "transfer-encoding":
     case "expect":
     case "upgrade":

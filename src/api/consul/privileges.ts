@@ -18,12 +18,12 @@ const RULES: readonly (readonly [RegExp, Classifier])[] = [
   [/ \/v1\/internal\/ui\/list\//, ({ name }) => (["services", "nodes", "keys"].includes(name) ? undefined : "admin")],
   [/ \/v1\/acl\/bootstrap$/, () => "bootstrap"],
 
-  // What applications use. Each read of a watch stream is classified by its own route.
+  // Routes used by applications. Each read of a watch stream is classified by its own route.
   [/ \/v1\/(kv|txn|session|catalog|health|query|status|coordinate|event|watch|openapi\.json)(\/|$)/, open],
   [/ \/v1\/agent\/(self|members|suspicions|metrics|host|journal|maintenance|services?|checks?|health)(\/|$)/, open],
   [/ \/v1\/internal\/(ui|acl)\//, open],
   [/ \/v1\/acl\/(login|logout|replication|token\/self)$/, open],
-  // What monitoring uses.
+  // Routes used by monitoring.
   [/^GET \/v1\/operator\/(raft|autopilot)\/|^GET \/v1\/operator\/kvorum\/raft$/, open],
   // The service mesh routes have constant responses.
   [/ \/v1\/(agent\/connect|connect|config|discovery-chain|internal\/federation-states?)(\/|$)/, open],
@@ -32,7 +32,7 @@ const RULES: readonly (readonly [RegExp, Classifier])[] = [
 const classifiers = new WeakMap<Route, Classifier>();
 
 /** Returns the privilege that a call needs, or `undefined` if it needs none. */
-export function privilegeOf(route: Route, call: Call): Privilege | undefined {
+export function getRequiredPrivilege(route: Route, call: Call): Privilege | undefined {
   let classify = classifiers.get(route);
   if (classify === undefined) {
     classify = RULES.find(([pattern]) => pattern.test(`${route.method} ${route.path}`))?.[1] ?? admin;
@@ -42,12 +42,12 @@ export function privilegeOf(route: Route, call: Call): Privilege | undefined {
 }
 
 /** Returns the Engine API path of a call below `/v1/engine`, with its escapes intact. */
-export function enginePathOf({ source }: Call): string {
+export function getEnginePath({ source }: Call): string {
   return `/${source.url.replace(/\?.*$/s, "").split("/").slice(3).join("/")}`;
 }
 
 function classifyEngineCall(call: Call): Privilege | undefined {
-  switch (`${call.method} ${enginePathOf(call)}`) {
+  switch (`${call.method} ${getEnginePath(call)}`) {
     case "GET /info":
       return undefined;
     case "POST /swarm/unlock":

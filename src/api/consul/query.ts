@@ -1,8 +1,8 @@
 import { type ByteString, byteStringToUtf8, EMPTY_BYTES } from "../../lib/util/byte-string.ts";
 
 /**
- * The parameters behind the `?`, read as Go's net/url reads them: `&` and `;` part them, `+` is a blank, of a name given
- * twice the first counts. Values are bytes until somebody asks for text.
+ * A query string, parsed like Go's net/url: `&` and `;` are separators, `+` is a space, and the
+ * first of repeated names wins. Values are stored as bytes and decoded on demand.
  */
 export class Query {
   readonly #names: readonly ByteString[];
@@ -15,7 +15,7 @@ export class Query {
 
   static readonly NONE = new Query([], []);
 
-  /** `undefined` when an escape is broken. */
+  /** Parses a query string. Returns `undefined` if an escape is invalid. */
   static parse(raw: string): Query | undefined {
     if (raw === "") return Query.NONE;
     const names: ByteString[] = [];
@@ -36,7 +36,7 @@ export class Query {
     return this.#names.includes(name as ByteString);
   }
 
-  /** Empty when it is not there. */
+  /** Returns a parameter's value, or an empty string if it is absent. */
   get(name: string): string {
     return byteStringToUtf8(this.bytes(name));
   }
@@ -51,9 +51,12 @@ export class Query {
   }
 }
 
-/** Undoes percent escapes; `undefined` when one is broken. Characters of `raw` are bytes, as node:http gives them. */
-export function unescapeBytes(raw: string, plusIsBlank: boolean): ByteString | undefined {
-  const text = plusIsBlank && raw.includes("+") ? raw.replaceAll("+", " ") : raw;
+/**
+ * Decodes percent escapes, or returns `undefined` if one is invalid. Each character of `raw` is one
+ * byte, as in node:http.
+ */
+export function unescapeBytes(raw: string, plusIsSpace: boolean): ByteString | undefined {
+  const text = plusIsSpace && raw.includes("+") ? raw.replaceAll("+", " ") : raw;
   let percent = text.indexOf("%");
   if (percent === -1) return text as ByteString;
   let out = "";

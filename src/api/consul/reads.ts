@@ -1,41 +1,41 @@
 import { DurationError, parseDurationMs } from "../../lib/util/duration.ts";
 import { BadRequestError, KvorumError } from "../../lib/util/errors.ts";
 import { goQuote } from "../../lib/util/go-quote.ts";
-import { promised, type Soon } from "../../lib/util/later.ts";
-import type { Consistency, MethodName, ReadMeta, ReadOptions, RequestOf, ResponseOf, WriteOptions } from "../../model/index.ts";
-import { type Answer, metaHeaders } from "./answer.ts";
-import { cacheWish } from "./cache-control.ts";
+import { toAwaitable, type MaybeAsync } from "../../lib/util/later.ts";
+import type { Consistency, MethodName, ReadMeta, ReadOptions, MethodRequest, MethodResponse, WriteOptions } from "../../model/index.ts";
+import { type RouteResponse, metaHeaders } from "./route-response.ts";
+import { parseCacheControl } from "./cache-control.ts";
 import type { Call } from "./call.ts";
-import { badRequest, errorAnswer } from "./errors.ts";
+import { badRequest, errorResponse } from "./errors.ts";
 import { parseInteger, parseUint } from "./numbers.ts";
-import { asked, type Parameter, type RouteContext } from "./route.ts";
+import { queryParam, type Parameter, type RouteContext } from "./route.ts";
 
-/** Parameters of every read. Consul api-docs, blocking queries and consistency modes. */
+/** Parameters common to all reads: blocking queries and consistency modes. */
 export const READ_PARAMETERS: readonly Parameter[] = [
-  asked("dc", "text", "The datacenter to ask; that of the agent when left out"),
-  asked("stale", "presence", "Any server may answer, from what it has"),
-  asked("consistent", "presence", "The leader makes sure that it still is the leader before it answers"),
-  asked("index", "integer", "Answer when the index of the data is above this, or when `wait` is over"),
-  asked("wait", "duration", "How long to hold the answer for `index`; 5m when left out, 10m at most"),
-  asked("max_stale", "duration", "Implies `stale`; older data is asked of the leader instead"),
-  asked("pretty", "presence", "Lay the JSON out for people"),
+  queryParam("dc", "text", "The datacenter to query. Defaults to the agent's datacenter"),
+  queryParam("stale", "presence", "Allow any server to respond, possibly with stale data"),
+  queryParam("consistent", "presence", "Make the leader confirm its leadership before responding"),
+  queryParam("index", "integer", "Block until the data's index exceeds this value or `wait` elapses"),
+  queryParam("wait", "duration", "Maximum time to block with `index`. Defaults to 5m and is capped at 10m"),
+  queryParam("max_stale", "duration", "Maximum staleness; implies `stale`. If the data is older, the leader serves the read"),
+  queryParam("pretty", "presence", "Indent the JSON response"),
 ];
 
 /** Parameters of every write. */
-export const WRITE_PARAMETERS: readonly Parameter[] = [asked("dc", "text", "The datacenter to write to; that of the agent when left out")];
+export const WRITE_PARAMETERS: readonly Parameter[] = [queryParam("dc", "text", "The datacenter to write to. Defaults to the agent's datacenter")];
 
-/** What a read fails with: Consul names index 1 and no leader on all endpoints but those of the key-value store. */
+/** Metadata of a failed read. Consul reports index 1 and no leader on all endpoints except KV. */
 const FAILED_READ: ReadMeta = { index: 1, lastContactMs: 0, knownLeader: false };
 const NONE = "";
 
-/** How a read wants to be answered. Throws `BadRequestError` with Consul's texts. */
+/** Parses the options of a read. Throws `BadRequestError` with Consul's messages. */
 export function readOptions(call: Call, context: RouteContext): ReadOptions {
   const { query } = call;
-  const consistency = consistencyOf(call, context, maxStale(query.get("max_stale")));
+  const consistency = parseConsistency(call, context, maxStale(query.get("max_stale")));
   const waiting = waitOptions(call, context);
-  cacheWish(call); // refused also where no cache is asked
+  parseCacheControl(call); // Validated even if the cache is not used.
   return {
-    datacenter: datacenterOf(call, context),
+    datacenter: getTargetDatacenter(call, context),
     token: call.token,
     consistency: consistency.mode,
     maxStaleMs: consistency.maxStaleMs,
@@ -46,16 +46,19 @@ export function readOptions(call: Call, context: RouteContext): ReadOptions {
 }
 
 export function writeOptions(call: Call, context: RouteContext): WriteOptions {
-  return { datacenter: datacenterOf(call, context), token: call.token };
+  return { datacenter: getTargetDatacenter(call, context), token: call.token };
 }
 
-/** Refuses what no request may ask for, of endpoints that take no other part of a read's options. Throws as `readOptions` does. */
+/**
+ * Validates the consistency and cache options for endpoints that otherwise ignore read options.
+ * Throws `BadRequestError`.
+ */
 export function checkConsistency(call: Call, context: RouteContext): void {
-  consistencyOf(call, context, maxStale(call.query.get("max_stale")));
-  cacheWish(call);
+  parseConsistency(call, context, maxStale(call.query.get("max_stale")));
+  parseCacheControl(call);
 }
 
-/** How long and for what a request wants to wait, for endpoints that know no consistency modes. Throws as `readOptions` does. */
+/** Parses `index` and `wait` for endpoints without consistency modes. Throws `BadRequestError`. */
 export function waitOptions(call: Call, context: RouteContext): Pick<ReadOptions, "minIndex" | "maxWaitMs"> {
   const { query } = call;
   const { config } = context;
@@ -64,55 +67,63 @@ export function waitOptions(call: Call, context: RouteContext): Pick<ReadOptions
   return { minIndex: minIndex(query.get("index")), maxWaitMs: maxWaitMs > 0 ? Math.min(maxWaitMs, config.maxQueryTimeMs) : config.defaultQueryTimeMs };
 }
 
-/** The datacenter asked for; empty for our own. */
-export function datacenterOf(call: Call, context: RouteContext, fallback = NONE): string {
+/** Returns the requested datacenter, or an empty string for the local one. */
+export function getTargetDatacenter(call: Call, context: RouteContext, fallback = NONE): string {
   const datacenter = call.query.get("dc") || fallback;
   return datacenter === context.config.datacenter ? NONE : datacenter;
 }
 
-/** Refuses namespaces, which Consul's open edition does not have either. */
-export function refuseNamespace(call: Call): void {
+/** Rejects requests that specify a namespace, as Consul's open source edition does. */
+export function rejectNamespace(call: Call): void {
   if (call.query.get("ns") !== "") throw badRequest('Invalid query parameter: "ns" - Namespaces are a Consul Enterprise feature');
   if (call.header("x-consul-namespace") !== "") throw badRequest('Invalid header: "X-Consul-Namespace" - Namespaces are a Consul Enterprise feature');
 }
 
-/** Asks the backend; a read that may be held ends when its client goes. */
-export async function ask<M extends MethodName>(
+/** Sends a read to the backend. A blocking query is canceled if the client disconnects. */
+export async function readBackend<M extends MethodName>(
   call: Call,
   context: RouteContext,
   method: M,
-  request: RequestOf<M> & { readonly options: ReadOptions },
-): Promise<ResponseOf<M>> {
-  return promised(askSoon(call, context, method, request));
+  request: MethodRequest<M> & { readonly options: ReadOptions },
+): Promise<MethodResponse<M>> {
+  return toAwaitable(readBackendSoon(call, context, method, request));
 }
 
-/** The same for the routes that are asked most: without a promise where the backend can do without. */
-export function askSoon<M extends MethodName>(
+/**
+ * Like `readBackend`, but returns synchronously when the backend can. Used by high-traffic routes.
+ */
+export function readBackendSoon<M extends MethodName>(
   call: Call,
   { backend }: RouteContext,
   method: M,
-  request: RequestOf<M> & { readonly options: ReadOptions },
-): Soon<ResponseOf<M>> {
+  request: MethodRequest<M> & { readonly options: ReadOptions },
+): MaybeAsync<MethodResponse<M>> {
   const onGone = request.options.minIndex > 0 ? call.onGone : undefined;
   return backend.call(method, request, onGone);
 }
 
-/** Runs the asking part of a read of catalog, health, sessions or queries, whose failures carry headers of a read as well. */
-export async function readAnswer(read: () => Promise<Answer>): Promise<Answer> {
+/**
+ * Runs a catalog, health, session or query read, and adds the read metadata headers to error
+ * responses.
+ */
+export async function withReadErrorHeaders(read: () => Promise<RouteResponse>): Promise<RouteResponse> {
   try {
     return await read();
   } catch (error) {
-    if (error instanceof KvorumError) return errorAnswer(error, metaHeaders(FAILED_READ));
+    if (error instanceof KvorumError) return errorResponse(error, metaHeaders(FAILED_READ));
     throw error;
   }
 }
 
-/** Headers of a read that also tells how it was answered: catalog, health and queries. */
+/**
+ * Returns the read metadata headers plus `X-Consul-Effective-Consistency`, for catalog, health and
+ * query reads.
+ */
 export function effectiveHeaders(meta: ReadMeta, consistency: Consistency): string[] {
   return ["X-Consul-Effective-Consistency", consistency === "default" ? "leader" : consistency, ...metaHeaders(meta)];
 }
 
-/** `node-meta=name:value`, as often as given; of a name the first counts. */
+/** Parses the repeatable `node-meta=name:value` parameter. The first value for each name wins. */
 export function nodeMeta(call: Call): Readonly<Record<string, string>> {
   const pairs = call.query.all("node-meta").map((pair): [string, string] => {
     const colon = pair.indexOf(":");
@@ -128,7 +139,7 @@ function minIndex(text: string): number {
   return index > BigInt(Number.MAX_SAFE_INTEGER) ? Number.MAX_SAFE_INTEGER : Number(index);
 }
 
-function consistencyOf(
+function parseConsistency(
   call: Call,
   context: RouteContext,
   maxStaleMs: number | undefined,
@@ -141,28 +152,28 @@ function consistencyOf(
   if (consistent) return { mode: "consistent", maxStaleMs: undefined };
   if (stale) return { mode: "stale", maxStaleMs };
   const discovery = context.config.discoveryMaxStaleMs;
-  const said = query.has("leader") || query.has("cached");
-  if (discovery > 0 && !said && (call.path.startsWith("/v1/catalog") || call.path.startsWith("/v1/health"))) return { mode: "stale", maxStaleMs: discovery };
+  const hasExplicitMode = query.has("leader") || query.has("cached");
+  if (discovery > 0 && !hasExplicitMode && (call.path.startsWith("/v1/catalog") || call.path.startsWith("/v1/health"))) return { mode: "stale", maxStaleMs: discovery };
   return { mode: "default", maxStaleMs: undefined };
 }
 
-/** `undefined`: no bound, which is also what a negative one means. */
+/** Parses `max_stale`. Returns `undefined`, meaning no limit, if it is absent or not positive. */
 function maxStale(text: string): number | undefined {
   const ms = text === "" ? 0 : durationMs(text, `Invalid max_stale value ${goQuote(text)}`);
   return ms > 0 ? ms : undefined;
 }
 
-export function durationMs(text: string, complaint: string): number {
+export function durationMs(text: string, errorMessage: string): number {
   try {
     return parseDurationMs(text);
   } catch (error) {
-    if (error instanceof DurationError) throw new BadRequestError(complaint, { cause: error });
+    if (error instanceof DurationError) throw new BadRequestError(errorMessage, { cause: error });
     throw error;
   }
 }
 
-/** The most rows of a page; 0: any number. */
-export function limitOf(call: Call): number {
+/** Parses the `limit` parameter, the maximum number of rows per page. 0 means unlimited. */
+export function parseLimitParam(call: Call): number {
   const text = call.query.get("limit");
   const limit = text === "" ? 0 : parseInteger(text);
   if (typeof limit === "string" || limit < 0) throw new BadRequestError(`Invalid "limit": a whole number from 0, not "${text}"`);

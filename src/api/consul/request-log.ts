@@ -3,7 +3,7 @@ import { formatDurationMs } from "../../lib/util/duration.ts";
 import { audit } from "./audit.ts";
 import type { Call } from "./call.ts";
 import type { HttpContext } from "./context.ts";
-import { withoutTokens } from "./hidden.ts";
+import { redactUrlTokens } from "./redact.ts";
 import type { Endpoint } from "./table.ts";
 
 /** Records a completed API request in the metrics, the audit log and the debug log. */
@@ -14,5 +14,5 @@ export function recordRequest(endpoint: Endpoint, call: Call, status: number, st
   if (routeContext.log.wants?.("debug") !== true) return;
   const { method, url, remoteAddress, remotePort } = call.source;
   const from = formatAddress(remoteAddress, remotePort);
-  routeContext.log.debug("Request finished", { method, url: withoutTokens(url), from, latency: formatDurationMs(latencyMs) });
+  routeContext.log.debug("Request finished", { method, url: redactUrlTokens(url), from, latency: formatDurationMs(latencyMs) });
 }

@@ -1,21 +1,23 @@
 import type { Logger } from "../../lib/platform/index.ts";
-import type { Soon } from "../../lib/util/later.ts";
+import type { MaybeAsync } from "../../lib/util/later.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
-import type { Answer } from "./answer.ts";
+import type { RouteResponse } from "./route-response.ts";
 import type { Call } from "./call.ts";
-import type { AccessPort, HttpConfig, HttpOptions } from "./ports.ts";
+import type { AgentAclService, HttpConfig, HttpOptions } from "./interfaces.ts";
 
-/** What routes may ask: the store through the backend, the agent through its port. */
+/** The dependencies available to route handlers. */
 export type RouteContext = Pick<HttpOptions, "backend" | "agent" | "callers" | "cache" | "config" | "platform"> & {
-  readonly access: AccessPort;
-  /** What the token of the request may do, of routes that the agent answers by itself. */
+  readonly access: AgentAclService;
+  /**
+   * The authorizer for the request's token. Set only for routes that the agent authorizes locally.
+   */
   readonly may: Authorizer;
   readonly log: Logger;
-  /** The table itself, for the route that describes it. */
+  /** All routes, for generating the OpenAPI document. */
   readonly routes: readonly Route[];
 };
 
-/** How a parameter is written: `presence` counts by being there, whatever its value. */
+/** The type of a parameter. A `presence` parameter is enabled when present, whatever its value. */
 export type ParameterKind = "text" | "integer" | "boolean" | "presence" | "duration";
 
 /** A parameter that a route reads. */
@@ -26,11 +28,14 @@ export interface Parameter {
   readonly about: string;
 }
 
-/** How a route takes the body of a request. */
+/** How a route consumes the request body. */
 export type BodyRule =
-  /** Read and thrown away. */
+  /** The body is discarded. */
   | { readonly kind: "none" }
-  /** Collected. A longer one is refused with 413 and `tooLarge`; `announced` bounds the Content-Length, `collected` what came without one. */
+  /**
+   * The body is buffered. An oversized body is rejected with 413 and the `tooLarge` message.
+   * `announced` limits `Content-Length`, and `collected` limits a chunked body.
+   */
   | {
       readonly kind: "collect";
       readonly type: "application/json" | "application/octet-stream";
@@ -38,16 +43,16 @@ export type BodyRule =
       readonly limit: (config: HttpConfig) => { readonly announced: number; readonly collected: number };
       readonly tooLarge: (size: number, limit: number) => string;
     }
-  /** Left to the route, which reads `call.stream`. */
+  /** The route reads the body from `call.stream`. */
   | { readonly kind: "stream"; readonly about: string };
 
-/** What may come back: statuses with what they mean; `json` names a shape. */
-export type Answers = Readonly<Record<number, string>>;
+/** Describes each status code that a route can return. */
+export type ResponseDescriptions = Readonly<Record<number, string>>;
 
 /**
- * A route: parse, ask the backend, shape. It writes no header and knows no socket.
- *
- * `path` is exact, or ends in `/*name`: then everything behind that slash is the parameter `name`, which may be empty.
+ * An API route. Its handler parses the request, calls the backend and returns a response, without
+ * accessing the socket. \n`path` is either exact or ends in `/*name`, which captures the rest of
+ * the path, possibly empty, as the parameter `name`.
  */
 export interface Route {
   readonly method: "GET" | "PUT" | "POST" | "DELETE" | "OPTIONS" | "*";
@@ -55,19 +60,19 @@ export interface Route {
   readonly about: string;
   readonly parameters: readonly Parameter[];
   readonly body: BodyRule;
-  readonly answers: Answers;
-  /** Throws `KvorumError`s, which `errors.ts` turns into answers. */
-  readonly handle: (call: Call, context: RouteContext) => Soon<Answer>;
+  readonly answers: ResponseDescriptions;
+  /** Handles a request. A thrown `KvorumError` is converted to a response by `errors.ts`. */
+  readonly handle: (call: Call, context: RouteContext) => MaybeAsync<RouteResponse>;
 }
 
 export const NO_BODY: BodyRule = { kind: "none" };
 
-/** A parameter of the query. */
-export function asked(name: string, kind: ParameterKind, about: string): Parameter {
+/** Declares a query parameter. */
+export function queryParam(name: string, kind: ParameterKind, about: string): Parameter {
   return { name, in: "query", kind, about };
 }
 
-/** The parameter at the end of a path. */
-export function pathPart(name: string, about: string): Parameter {
+/** Declares the parameter at the end of a path. */
+export function pathParam(name: string, about: string): Parameter {
   return { name, in: "path", kind: "text", about };
 }

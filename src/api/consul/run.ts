@@ -1,93 +1,102 @@
 import type { IncomingMessage } from "node:http";
-import { passBugs } from "../../lib/util/assert.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { byteStringToUtf8 } from "../../lib/util/byte-string.ts";
-import { CancelledError, KvorumError, messageOf } from "../../lib/util/errors.ts";
-import { Later, promised, type Soon } from "../../lib/util/later.ts";
-import { handle } from "./access.ts";
-import { type Answer, emptyAnswer, plainAnswer } from "./answer.ts";
+import { CancelledError, KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { Later, toAwaitable, type MaybeAsync } from "../../lib/util/later.ts";
+import { handleRoute } from "./access.ts";
+import { type RouteResponse, emptyResponse, textResponse } from "./route-response.ts";
 import { collectBody, drain, expectBody } from "./body.ts";
 import type { Call } from "./call.ts";
-import { errorAnswer, MethodNotAllowedError } from "./errors.ts";
+import { errorResponse, MethodNotAllowedError } from "./errors.ts";
 import type { Gate } from "./gate.ts";
-import { errorWithoutTokens, withoutTokens } from "./hidden.ts";
+import { redactErrorTokens, redactUrlTokens } from "./redact.ts";
 import type { Route, RouteContext } from "./route.ts";
 import type { Endpoint } from "./table.ts";
 
-/** Takes a call through its endpoint to an answer. Resolves always, unless Kvorum itself is at fault. */
-export async function runCall(endpoint: Endpoint, call: Call, request: IncomingMessage, context: RouteContext, gate: Gate): Promise<Answer> {
+/** Runs a request through its endpoint and returns the response. Rejects only on a bug. */
+export async function runCall(endpoint: Endpoint, call: Call, request: IncomingMessage, context: RouteContext, gate: Gate): Promise<RouteResponse> {
   try {
     gate.admit(call.source.remoteAddress);
-    if (gate.blocks(call.path)) return plainAnswer(403, "Endpoint is blocked by agent configuration");
+    if (gate.blocks(call.path)) return textResponse(403, "Endpoint is blocked by agent configuration");
     const route = endpoint.byMethod.get(call.method) ?? endpoint.otherwise;
-    if (route === undefined) return withoutRoute(endpoint, call);
+    if (route === undefined) return handleUnsupportedMethod(endpoint, call);
     if (call.method !== "GET") gate.checkWrite(call.source.remoteAddress);
     if (route.body.kind === "collect") {
       const limits = route.body.limit(context.config);
       if (expectBody(request, route.body, limits)) {
-        call.source.invite();
+        call.source.sendContinue();
         call.body = await collectBody(request, route.body, limits);
       }
     } else if (route.body.kind === "stream") {
       return await runStreamed(route, call, request, context);
     }
-    return await promised(handle(route, call, context));
+    return await toAwaitable(handleRoute(route, call, context));
   } catch (error) {
-    return failed(error, call, context);
+    return handleRequestError(error, call, context);
   }
 }
 
-/** The same for a call whose body, if it has one, is there already, and no longer than its route takes. Calls `done` once, in this call when it can. */
-export function runCollected(route: Route, call: Call, context: RouteContext, gate: Gate, done: (answer: Answer) => void): void {
-  let answer: Soon<Answer>;
+/**
+ * Like `runCall`, for a request whose body is already buffered and within the route's limit. Calls
+ * `done` once, synchronously if possible.
+ */
+export function runCollected(route: Route, call: Call, context: RouteContext, gate: Gate, done: (response: RouteResponse) => void): void {
+  let response: MaybeAsync<RouteResponse>;
   try {
-    answer = startCollected(route, call, context, gate);
+    response = startCollected(route, call, context, gate);
   } catch (error) {
-    answer = failed(error, call, context);
+    response = handleRequestError(error, call, context);
   }
-  const fail = (error: unknown): void => done(failed(error, call, context));
-  if (answer instanceof Later) answer.on(done, fail);
-  else if (answer instanceof Promise) void answer.then(done, fail);
-  else done(answer);
+  const fail = (error: unknown): void => done(handleRequestError(error, call, context));
+  if (response instanceof Later) response.on(done, fail);
+  else if (response instanceof Promise) void response.then(done, fail);
+  else done(response);
 }
 
-function startCollected(route: Route, call: Call, context: RouteContext, gate: Gate): Soon<Answer> {
+function startCollected(route: Route, call: Call, context: RouteContext, gate: Gate): MaybeAsync<RouteResponse> {
   gate.admit(call.source.remoteAddress);
-  if (gate.blocks(call.path)) return plainAnswer(403, "Endpoint is blocked by agent configuration");
+  if (gate.blocks(call.path)) return textResponse(403, "Endpoint is blocked by agent configuration");
   if (call.method !== "GET") gate.checkWrite(call.source.remoteAddress);
-  return handle(route, call, context);
+  return handleRoute(route, call, context);
 }
 
-/** A route that stops reading in the middle, for a body that is no good, leaves the rest to be drained: its client is still sending. */
-async function runStreamed(route: Route, call: Call, request: IncomingMessage, context: RouteContext): Promise<Answer> {
-  call.source.invite();
+/**
+ * Runs a route that streams its request body. If the route stops reading early, the rest is
+ * drained, because the client is still sending.
+ */
+async function runStreamed(route: Route, call: Call, request: IncomingMessage, context: RouteContext): Promise<RouteResponse> {
+  call.source.sendContinue();
   try {
-    return await promised(handle(route, call, context));
+    return await toAwaitable(handleRoute(route, call, context));
   } finally {
     if (!request.readableEnded) drain(request);
   }
 }
 
-function withoutRoute(endpoint: Endpoint, call: Call): Answer {
-  if (call.method === "OPTIONS") return emptyAnswer(200, ["Allow", endpoint.allow]);
-  return errorAnswer(new MethodNotAllowedError(call.method, endpoint.allow));
+function handleUnsupportedMethod(endpoint: Endpoint, call: Call): RouteResponse {
+  if (call.method === "OPTIONS") return emptyResponse(200, ["Allow", endpoint.allow]);
+  return errorResponse(new MethodNotAllowedError(call.method, endpoint.allow));
 }
 
-/** What a call is answered that failed, be it in its endpoint or when its answer was written. */
-export function failed(error: unknown, call: Call, context: RouteContext): Answer {
-  passBugs(error);
+/**
+ * Logs an error from handling a request or serializing its response, and returns the error
+ * response.
+ */
+export function handleRequestError(error: unknown, call: Call, context: RouteContext): RouteResponse {
+  crashOnBug(error);
   if (error instanceof KvorumError) {
-    const answer = errorAnswer(error);
+    const response = errorResponse(error);
     const path = byteStringToUtf8(call.path);
-    const fields = { method: call.method, path: withoutTokens(path), error: errorWithoutTokens(error.message, path) };
-    if (answer.status >= 500 && !(error instanceof CancelledError)) context.log.error("Request error", fields);
+    const fields = { method: call.method, path: redactUrlTokens(path), error: redactErrorTokens(error.message, path) };
+    if (response.status >= 500 && !(error instanceof CancelledError)) context.log.error("Request error", fields);
     else context.log.debug("Request error", fields);
-    return answer;
+    return response;
   }
-  context.log.error("Request failed unexpectedly", { method: call.method, path: withoutTokens(call.path), error: messageOf(error) });
-  return plainAnswer(500, messageOf(error));
+  context.log.error("Request failed unexpectedly", { method: call.method, path: redactUrlTokens(call.path), error: getErrorMessage(error) });
+  return textResponse(500, getErrorMessage(error));
 }
 
-/** The name of an endpoint's timer, as in Consul: `http.GET.v1.kv._`. */
+/** Returns the name of a route's latency metric in Consul's format, such as `http.GET.v1.kv._`. */
 export function timerName(endpoint: Endpoint, route: Route): string {
   const path = endpoint.subtree ? `${endpoint.pattern}_` : endpoint.pattern;
   return `http.${route.method}${path.replaceAll("/", ".")}`;

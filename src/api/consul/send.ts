@@ -1,20 +1,20 @@
 import type { ServerResponse } from "node:http";
 import type { Context } from "koa";
 import type { Logger } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { type Answer, type Flow, laidOut } from "./answer.ts";
-import { saidAhead } from "./connections.ts";
-import { acceptsGzip, zippedOnce } from "./gzip.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { type RouteResponse, type StreamBody, formatBody } from "./route-response.ts";
+import { getProbedByteCount } from "./half-open.ts";
+import { acceptsGzip, gzipCached } from "./gzip.ts";
 import { encodeHeaderValue } from "./header-value.ts";
 import { createStreamCompressor, sendLive } from "./live-response.ts";
-import { hasSuccessor } from "./turns.ts";
+import { hasSuccessor } from "./pipeline.ts";
 
 const EMPTY_BODY = Buffer.alloc(0);
 const HTML_ENTITIES: Readonly<Record<string, string>> = { "&": "&amp;", "<": "&lt;", ">": "&gt;", '"': "&#34;", "'": "&#39;" };
 
-/** How answers of this server look besides their content. */
+/** Options that apply to every response. */
 export interface ResponseOptions {
-  /** `http_config.response_headers`, name and value in turn. */
+  /** `http_config.response_headers`, as alternating names and values. */
   readonly extraHeaders: readonly string[];
 }
 
@@ -24,24 +24,24 @@ interface SendContext {
 }
 
 /** Sets the response of an API route, indented if `pretty` and compressed if the client accepts gzip. */
-export async function setAnswer(ctx: Context, answer: Answer, pretty: boolean, { responseOptions, routeContext }: SendContext): Promise<void> {
-  let body = laidOut(answer, pretty);
+export async function setRouteResponse(ctx: Context, response: RouteResponse, pretty: boolean, { responseOptions, routeContext }: SendContext): Promise<void> {
+  let body = formatBody(response, pretty);
   const zip = body !== undefined && acceptsGzip(ctx.get("Accept-Encoding"));
-  if (zip && (typeof body === "string" || body instanceof Uint8Array) && body.length > 0) body = await zippedOnce(body);
+  if (zip && (typeof body === "string" || body instanceof Uint8Array) && body.length > 0) body = await gzipCached(body);
   if (zip) ctx.set("Content-Encoding", "gzip");
-  if (answer.contentType !== "") ctx.set("Content-Type", answer.contentType);
+  if (response.contentType !== "") ctx.set("Content-Type", response.contentType);
   ctx.set("Vary", "Accept-Encoding");
-  appendHeaders(ctx, answer.headers);
+  appendHeaders(ctx, response.headers);
   appendHeaders(ctx, responseOptions.extraHeaders);
-  if (body === undefined || typeof body === "string" || body instanceof Uint8Array) return setResponse(ctx, answer.status, {}, body);
-  ctx.status = answer.status;
+  if (body === undefined || typeof body === "string" || body instanceof Uint8Array) return setResponse(ctx, response.status, {}, body);
+  ctx.status = response.status;
   if (ctx.res.destroyed) return;
   // Streams write to the response themselves: they send their headers before the first chunk, and
   // measure the client's backlog on the socket.
   ctx.respond = false;
   writeHead(ctx.res, routeContext.log);
   ctx.res.write(EMPTY_BODY); // `flushHeaders` would encode the header bytes as UTF-8 a second time.
-  if ("chunks" in body) void sendFlow(body, ctx.res, zip);
+  if ("chunks" in body) void sendStream(body, ctx.res, zip);
   else sendLive(body, ctx.res, zip);
 }
 
@@ -77,7 +77,7 @@ export function writeHead(response: ServerResponse, log: Logger): void {
   if (socket.readableEnded && !hasSuccessor(response)) response.shouldKeepAlive = false;
   if (httpVersionMinor === 1 && response.shouldKeepAlive && !response.hasHeader("Connection")) response.removeHeader("Connection");
   response.writeHead(response.statusCode);
-  const bytesSent = saidAhead(response);
+  const bytesSent = getProbedByteCount(response);
   if (httpVersionMinor !== 0 && bytesSent === 0) return;
   // Node has no public API for changing the status line.
   if ("_header" in response && typeof response._header === "string") {
@@ -89,28 +89,31 @@ export function writeHead(response: ServerResponse, log: Logger): void {
   }
 }
 
-/** An answer that breaks off in the middle ends its connection: the client must not take half for the whole. */
-async function sendFlow(flow: Flow, response: ServerResponse, zip: boolean): Promise<void> {
+/**
+ * Streams a body. An error destroys the connection, so that the client cannot mistake a truncated
+ * body for a complete one.
+ */
+async function sendStream(flow: StreamBody, response: ServerResponse, zip: boolean): Promise<void> {
   const out = zip ? createStreamCompressor(response) : response;
   if (out !== response) out.pipe(response);
   try {
     for await (const chunk of flow.chunks) {
       if (response.destroyed) return;
-      if (!out.write(chunk)) await drained(out, response);
+      if (!out.write(chunk)) await waitForDrain(out, response);
     }
     out.end();
   } catch (error) {
-    breakOff(response, error);
+    abortResponse(response, error);
   }
 }
 
-function breakOff(response: ServerResponse, error: unknown): void {
-  passBugs(error);
+function abortResponse(response: ServerResponse, error: unknown): void {
+  crashOnBug(error);
   response.destroy(error instanceof Error ? error : undefined);
 }
 
-/** Until `out` takes more, or the client has gone. */
-function drained(out: NodeJS.WritableStream, response: ServerResponse): Promise<void> {
+/** Waits until `out` drains or the client disconnects. */
+function waitForDrain(out: NodeJS.WritableStream, response: ServerResponse): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {
       out.removeListener("drain", done);

@@ -3,32 +3,35 @@ import { Server as SecureServer } from "node:https";
 import type { Socket } from "node:net";
 import { formatAddress, type HostPort, keepAlive, listenAtPath, parseAddress, type SocketAccess } from "../../lib/platform/index.ts";
 import { assert } from "../../lib/util/assert.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { createApp } from "./app.ts";
-import { type HttpContext, httpContext } from "./context.ts";
+import { type HttpContext, createHttpContext } from "./context.ts";
 import { MethodNotAllowedError } from "./errors.ts";
 import { FastPath } from "./fast-path.ts";
 import { formatHeaderLines } from "./header-value.ts";
 import { CLOSE_GRACE_MS, DEFAULT_HANDSHAKE_TIMEOUT_MS, HEAD_TIMEOUT_MS, MAX_HEAD_BYTES, REQUEST_TIMEOUT_MS, TIMEOUT_CHECK_MS } from "./limits.ts";
-import type { HttpOptions, HttpServer } from "./ports.ts";
-import { resolve } from "./resolve.ts";
-import { type HttpsOptions, rejectPlainHttp, tlsOptionsOf, useTlsOptions } from "./secure.ts";
+import type { HttpOptions, HttpServer } from "./interfaces.ts";
+import { resolveRequestTarget } from "./resolve.ts";
+import { type HttpsOptions, rejectPlainHttp, toHttpsTlsOptions, useTlsOptions } from "./https.ts";
 import { writeHead } from "./send.ts";
 import { OpenConnections } from "./surviving-connections.ts";
-import { Turns } from "./turns.ts";
+import { RequestSequencer } from "./pipeline.ts";
 import { onClientError } from "./wire.ts";
 
-/** Opens the HTTP API on every address. Rejects with code `unavailable` when an address is taken or not ours. */
+/**
+ * Starts the HTTP API on all configured addresses. Rejects with `unavailable` if an address cannot
+ * be bound.
+ */
 export async function startHttp(options: HttpOptions): Promise<HttpServer> {
-  const context = httpContext(options);
+  const context = createHttpContext(options);
   const { clientLimits: limits } = context;
   const serve = requestHandler(context);
-  const servers: Front[] = [];
+  const servers: Listener[] = [];
   const open = async (server: Server | SecureServer, address: string, protocol: "http" | "https"): Promise<string> => {
-    const express = expressBefore(server, context);
+    const fastPath = installFastPath(server, context);
     const connections = new OpenConnections();
     server.on(protocol === "https" ? "secureConnection" : "connection", (socket: Socket) => connections.add(socket));
-    servers.push({ server, express, connections });
+    servers.push({ server, fastPath, connections });
     limits.watch(server);
     server.on("connection", keepAlive);
     const bound = await listen(server, address, options.config.unixSocket);
@@ -39,9 +42,9 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
     const addresses: string[] = [];
     const secureAddresses: string[] = [];
     const secureServers: SecureServer[] = [];
-    for (const address of options.listenAddresses) addresses.push(await open(serverOf(serve, context), address, "http"));
+    for (const address of options.listenAddresses) addresses.push(await open(createHttpServer(serve, context), address, "http"));
     for (const address of options.secure?.listenAddresses ?? []) {
-      const server = secureServerOf(serve, context, options.secure);
+      const server = createHttpsServer(serve, context, options.secure);
       secureServers.push(server);
       secureAddresses.push(await open(server, address, "https"));
     }
@@ -50,7 +53,7 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
       secureAddresses,
       limitClients: (settings) => limits.change(settings),
       changeCredentials: (credentials) => {
-        for (const server of secureServers) usable(() => useTlsOptions(server, tlsOptionsOf(credentials)));
+        for (const server of secureServers) withTlsConfigErrors(() => useTlsOptions(server, toHttpsTlsOptions(credentials)));
       },
       [Symbol.asyncDispose]: () => close(servers, options),
     };
@@ -60,100 +63,104 @@ export async function startHttp(options: HttpOptions): Promise<HttpServer> {
   }
 }
 
-interface Front {
+interface Listener {
   readonly server: Server | SecureServer;
-  readonly express: FastPath;
+  readonly fastPath: FastPath;
   readonly connections: OpenConnections;
 }
 
-/** Puts the fast path before node:http: connections come to it first. */
-function expressBefore(server: Server | SecureServer, context: HttpContext): FastPath {
-  const comes = server instanceof SecureServer ? "secureConnection" : "connection";
-  const accept = server.listeners(comes);
-  server.removeAllListeners(comes);
-  const express = new FastPath(context, (socket) => {
+/** Installs the fast path in front of node:http, so that it receives new connections first. */
+function installFastPath(server: Server | SecureServer, context: HttpContext): FastPath {
+  const eventName = server instanceof SecureServer ? "secureConnection" : "connection";
+  const accept = server.listeners(eventName);
+  server.removeAllListeners(eventName);
+  const fastPath = new FastPath(context, (socket) => {
     for (const listener of accept) listener.call(server, socket);
   });
-  server.on(comes, (socket: Socket) => {
+  server.on(eventName, (socket: Socket) => {
     // Plain HTTP sockets already allow this. TLS sockets may only once the handshake is complete.
     socket.allowHalfOpen = true;
-    if (!socket.destroyed) express.take(socket);
+    if (!socket.destroyed) fastPath.take(socket);
   });
-  return express;
+  return fastPath;
 }
 
 function requestHandler(context: HttpContext): (request: IncomingMessage, response: ServerResponse) => void {
   const handle = createApp(context).callback();
-  const turns = new Turns(context.routeContext.platform.clock);
-  return (request, response) => turns.take(request, response, () => void handle(request, response));
+  const pipeline = new RequestSequencer(context.routeContext.platform.clock);
+  return (request, response) => pipeline.enqueue(request, response, () => void handle(request, response));
 }
 
-const MANNERS: ServerOptions = {
+const SERVER_OPTIONS: ServerOptions = {
   maxHeaderSize: MAX_HEAD_BYTES,
-  requireHostHeader: false, // refused above, in Go's words
+  requireHostHeader: false, // Validated by middleware, to match Go's error message.
   headersTimeout: HEAD_TIMEOUT_MS,
   requestTimeout: REQUEST_TIMEOUT_MS,
-  keepAliveTimeout: 0, // idle connections are never closed: what lies behind them may not be able to open another
+  keepAliveTimeout: 0, // Never close idle connections: the client may be unable to reconnect.
   connectionsCheckingInterval: TIMEOUT_CHECK_MS,
   noDelay: true,
 };
 
 type Serve = (request: IncomingMessage, response: ServerResponse) => void;
 
-function serverOf(serve: Serve, context: HttpContext): Server {
-  return answering(createServer(MANNERS), serve, context);
+function createHttpServer(serve: Serve, context: HttpContext): Server {
+  return attachHandlers(createServer(SERVER_OPTIONS), serve, context);
 }
 
-/** The same for those who come by TLS. Throws `config` when the credentials cannot be used. */
-function secureServerOf(serve: Serve, context: HttpContext, https: HttpsOptions | undefined): SecureServer {
-  assert(https !== undefined, "there is an address of HTTPS only with its options");
+/** Creates an HTTPS server. Throws `config` if the credentials are invalid. */
+function createHttpsServer(serve: Serve, context: HttpContext, https: HttpsOptions | undefined): SecureServer {
+  assert(https !== undefined, "an HTTPS address requires HTTPS options");
   const { credentials, handshakeTimeoutMs } = https;
   const handshakeTimeout = handshakeTimeoutMs > 0 ? handshakeTimeoutMs : DEFAULT_HANDSHAKE_TIMEOUT_MS;
-  const options = tlsOptionsOf(credentials);
-  const server = usable(() => new SecureServer({ ...MANNERS, ...options, handshakeTimeout }));
+  const options = toHttpsTlsOptions(credentials);
+  const server = withTlsConfigErrors(() => new SecureServer({ ...SERVER_OPTIONS, ...options, handshakeTimeout }));
   useTlsOptions(server, options);
   rejectPlainHttp(server, context.routeContext.platform.clock, handshakeTimeout);
   server.on("tlsClientError", (error, socket) => {
-    context.routeContext.log.debug("TLS handshake failed", { from: formatAddress(socket.remoteAddress, socket.remotePort), error: messageOf(error) });
+    context.routeContext.log.debug("TLS handshake failed", { from: formatAddress(socket.remoteAddress, socket.remotePort), error: getErrorMessage(error) });
     socket.destroy();
   });
-  answering(server, serve, context);
+  attachHandlers(server, serve, context);
   return server;
 }
 
-/** What OpenSSL says of a certificate or key is told as a fault of the configuration. */
-function usable<T>(take: () => T): T {
+/** Runs `load`, and reports OpenSSL's certificate and key errors as `config` errors. */
+function withTlsConfigErrors<T>(load: () => T): T {
   try {
-    return take();
+    return load();
   } catch (error) {
-    throw new KvorumError("config", `Failed to load cert/key pair: ${messageOf(error)}`, { cause: error });
+    throw new KvorumError("config", `Failed to load cert/key pair: ${getErrorMessage(error)}`, { cause: error });
   }
 }
 
-function answering<S extends Server | SecureServer>(server: S, serve: Serve, context: HttpContext): S {
+function attachHandlers<S extends Server | SecureServer>(server: S, serve: Serve, context: HttpContext): S {
   const { log } = context.routeContext;
   if (!("httpAllowHalfOpen" in server)) log.warn("This version of Node may not respond to half-closed HTTP connections");
-  Object.assign(server, { httpAllowHalfOpen: true }); // not in Node's types: a client that has ended its sending side is answered
+  // Missing from Node's types. Lets half-closed clients receive a response.
+  Object.assign(server, { httpAllowHalfOpen: true });
   server.on("request", serve);
   server.on("checkContinue", (request: IncomingMessage, response: ServerResponse) => {
-    response.shouldKeepAlive = false; // until a route asks for the body
+    response.shouldKeepAlive = false; // Restored when a route requests the body.
     serve(request, response);
   });
   server.on("checkExpectation", (request: IncomingMessage, response: ServerResponse) => {
-    // Some programs send the header without a value, so that nobody waits to be asked.
+    // Some clients send an empty `Expect` header to disable the wait for `100 Continue`.
     if (request.headers.expect?.trim() === "") return serve(request, response);
     response.statusCode = 417;
     writeHead(response.setHeader("Connection", "close").setHeader("Content-Length", 0), log);
     response.end();
   });
-  server.on("clientError", (error, socket) => onClientError(error, socket, (method, target) => oddAnswer(method, target, context)));
-  server.on("connect", (request: IncomingMessage, socket) => socket.end(oddAnswer("CONNECT", request.url ?? "", context) ?? notFound(), "latin1"));
+  server.on("clientError", (error, socket) => onClientError(error, socket, (method, target) => formatUnknownMethodResponse(method, target, context)));
+  server.on("connect", (request: IncomingMessage, socket) => socket.end(formatUnknownMethodResponse("CONNECT", request.url ?? "", context) ?? notFound(), "latin1"));
   return server;
 }
 
-/** The answer to a method that Node's parser does not know: none of our endpoints has it. */
-function oddAnswer(method: string, target: string, context: HttpContext): string | undefined {
-  const resolved = resolve(target, context.table);
+/**
+ * Builds the response to a method that Node's parser does not recognize. No endpoint supports such
+ * a method.
+ */
+function formatUnknownMethodResponse(method: string, target: string, context: HttpContext): string | undefined {
+  const resolved = resolveRequestTarget(target, context.table);
   if (resolved.kind === "malformed") return undefined;
   if (resolved.kind !== "endpoint") return notFound();
   const { message, allow } = new MethodNotAllowedError(method, resolved.endpoint.allow);
@@ -165,7 +172,7 @@ function notFound(): string {
   return "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n";
 }
 
-/** Gives the address as bound. */
+/** Listens on an address and returns the bound address. */
 async function listen(server: Server | SecureServer, address: string, access: SocketAccess): Promise<string> {
   try {
     const path = /^unix:\/\/(.*)$/.exec(address)?.[1];
@@ -174,7 +181,7 @@ async function listen(server: Server | SecureServer, address: string, access: So
     return address;
   } catch (error) {
     if (error instanceof KvorumError) throw error;
-    throw new KvorumError("unavailable", `Cannot listen on ${address}: ${messageOf(error)}`, { cause: error });
+    throw new KvorumError("unavailable", `Cannot listen on ${address}: ${getErrorMessage(error)}`, { cause: error });
   }
 }
 
@@ -189,22 +196,25 @@ function listenAt(server: Server | SecureServer, { host, port }: HostPort): Prom
   });
 }
 
-/** Lets what is being answered end for a moment, then cuts what is left: held answers would keep us for minutes. */
-async function close(servers: readonly Front[], { platform }: HttpOptions): Promise<void> {
+/**
+ * Closes the servers. Connections are destroyed after a grace period, because blocking queries
+ * could otherwise delay shutdown for minutes.
+ */
+async function close(servers: readonly Listener[], { platform }: HttpOptions): Promise<void> {
   await Promise.all(
     servers.map(
-      ({ server, express, connections }) =>
+      ({ server, fastPath, connections }) =>
         new Promise<void>((done) => {
           server.close(() => done());
           server.closeIdleConnections();
-          express.closeIdle();
-          const cut = platform.clock.after(CLOSE_GRACE_MS, () => {
-            express.closeAll();
+          fastPath.closeIdle();
+          const graceTimer = platform.clock.after(CLOSE_GRACE_MS, () => {
+            fastPath.closeAll();
             if (!connections.hasSurvivors) return server.closeAllConnections();
             connections.destroyAllButSurvivors();
             done();
           });
-          server.once("close", () => cut[Symbol.dispose]());
+          server.once("close", () => graceTimer[Symbol.dispose]());
         }),
     ),
   );

@@ -2,29 +2,33 @@ import { Socket } from "node:net";
 import type { Logger } from "../../lib/platform/index.ts";
 import { SHARED_READ_BYTES } from "./limits.ts";
 
-/** Takes what has come; the bytes are its own until it returns. False: nothing more is to be read for now. */
-export type Take = (bytes: Buffer) => boolean;
+/**
+ * Receives data, which is valid only until the callback returns. Returning false pauses reading.
+ */
+export type ReadCallback = (bytes: Buffer) => boolean;
 
-/** What a socket has of its option `onread`, under symbols that Node keeps to itself. */
-interface Onread {
+/** The private symbols under which Node stores a socket's `onread` option. */
+interface OnreadSymbols {
   readonly buffer: symbol;
   readonly callback: symbol;
 }
 
 const SHARED = Buffer.allocUnsafeSlow(SHARED_READ_BYTES);
-let known: Onread | "none" | undefined;
+let known: OnreadSymbols | "none" | undefined;
 let hasWarned = false;
 
 /**
- * Has all that comes on an accepted socket read into one buffer that all sockets share, and given to `take` in that very turn: what `onread` does for
- * sockets that Node's `net` is told of before they are made. Node otherwise makes 64 KiB for each read and cuts them down, which for a small
- * request costs as much as answering it. False where this Node, or this kind of socket, does not let us: then the socket is as it was.
+ * Makes an accepted socket read into a buffer shared by all sockets and pass the data synchronously
+ * to `onRead`. This emulates the `onread` option, which Node supports only when a socket is
+ * constructed. Otherwise Node allocates 64 KiB per read, which costs as much as handling a small
+ * request. Returns false, leaving the socket unchanged, if this Node version or socket type does
+ * not allow it.
  *
  * This relies on private fields of Node. Without it, a KV read takes about a quarter more CPU time.
  */
-export function readShared(socket: Socket, take: Take, log: Logger): boolean {
+export function readShared(socket: Socket, onRead: ReadCallback, log: Logger): boolean {
   if (socket.constructor !== Socket) return false;
-  const onread = onreadOf();
+  const onread = findOnreadSymbols();
   const { _handle: handle } = socket as { readonly _handle?: { useUserBuffer?: (buffer: Uint8Array) => void } | null };
   const fields = socket as unknown as Record<symbol, unknown>;
   if (handle === null) return false;
@@ -35,12 +39,12 @@ export function readShared(socket: Socket, take: Take, log: Logger): boolean {
   }
   handle.useUserBuffer(SHARED);
   fields[onread.buffer] = SHARED;
-  fields[onread.callback] = (length: number): boolean => take(SHARED.subarray(0, length));
+  fields[onread.callback] = (length: number): boolean => onRead(SHARED.subarray(0, length));
   return true;
 }
 
-/** Looked up at a socket that was made with the option. */
-function onreadOf(): Onread | undefined {
+/** Discovers the symbols by inspecting a socket constructed with `onread`. */
+function findOnreadSymbols(): OnreadSymbols | undefined {
   if (known === undefined) {
     const callback = (): boolean => true;
     const sample = new Socket({ onread: { buffer: SHARED, callback } } as ConstructorParameters<typeof Socket>[0]);

@@ -3,39 +3,39 @@ import type { Route } from "./route.ts";
 
 /** All routes of one path. */
 export interface Endpoint {
-  /** `/v1/status/leader`, or `/v1/kv/` for all paths that begin so. */
+  /** An exact path such as `/v1/status/leader`, or a prefix such as `/v1/kv/`. */
   readonly pattern: string;
   readonly subtree: boolean;
   readonly byMethod: ReadonlyMap<string, Route>;
-  /** Takes every method that has no route of its own. */
+  /** The fallback for methods without their own route. */
   readonly otherwise: Route | undefined;
-  /** `OPTIONS,GET,PUT`: as the `Allow` header has it. */
+  /** The value of the `Allow` header, such as `OPTIONS,GET,PUT`. */
   readonly allow: string;
 }
 
-/** What a path leads to: an endpoint, the same path with a slash behind it, or nothing. */
-export type Found = { readonly kind: "endpoint"; readonly endpoint: Endpoint } | { readonly kind: "slash" } | undefined;
+/** The result of a lookup: an endpoint, a redirect that appends a slash, or no match. */
+export type RouteMatch = { readonly kind: "endpoint"; readonly endpoint: Endpoint } | { readonly kind: "slash" } | undefined;
 
 /** Finds endpoints by decoded, cleaned path, the way Go's `ServeMux` does: exact paths first, then the longest subtree. */
 export class RouteTable {
   readonly endpoints: readonly Endpoint[];
-  readonly #exact = new Map<string, Found>();
-  readonly #subtrees = new Map<string, Found>();
-  /** Subtrees below which there is no other: the search ends there. */
+  readonly #exact = new Map<string, RouteMatch>();
+  readonly #subtrees = new Map<string, RouteMatch>();
+  /** Subtrees that contain no other subtree, so the search can stop there. */
   readonly #leaves = new Set<string>();
   readonly #maxSlashes: number;
 
   constructor(routes: readonly Route[]) {
     const byPattern = new Map<string, Route[]>();
     for (const route of routes) {
-      const pattern = patternOf(route);
+      const pattern = getPattern(route);
       const same = byPattern.get(pattern) ?? [];
       assert(!same.some((other) => other.method === route.method), `one route for ${route.method} ${route.path}`);
       byPattern.set(pattern, [...same, route]);
     }
-    this.endpoints = [...byPattern].map(([pattern, same]) => endpointOf(pattern, same));
+    this.endpoints = [...byPattern].map(([pattern, same]) => buildEndpoint(pattern, same));
     for (const endpoint of this.endpoints) {
-      const found: Found = { kind: "endpoint", endpoint };
+      const found: RouteMatch = { kind: "endpoint", endpoint };
       if (endpoint.subtree) this.#subtrees.set(endpoint.pattern, found);
       else this.#exact.set(endpoint.pattern, found);
     }
@@ -48,12 +48,12 @@ export class RouteTable {
     this.#maxSlashes = Math.max(0, ...subtrees.map((pattern) => pattern.split("/").length - 1));
   }
 
-  find(path: string): Found {
+  find(path: string): RouteMatch {
     return this.#exact.get(path) ?? this.#longestSubtree(path);
   }
 
-  #longestSubtree(path: string): Found {
-    let best: Found;
+  #longestSubtree(path: string): RouteMatch {
+    let best: RouteMatch;
     let slash = path.indexOf("/", 1);
     for (let count = 2; slash !== -1 && count <= this.#maxSlashes; count++) {
       const prefix = path.slice(0, slash + 1);
@@ -68,12 +68,12 @@ export class RouteTable {
   }
 }
 
-function patternOf(route: Route): string {
+function getPattern(route: Route): string {
   const star = route.path.indexOf("*");
   return star === -1 ? route.path : route.path.slice(0, star);
 }
 
-function endpointOf(pattern: string, routes: readonly Route[]): Endpoint {
+function buildEndpoint(pattern: string, routes: readonly Route[]): Endpoint {
   const named = routes.filter((route) => route.method !== "*" && route.method !== "OPTIONS");
   return {
     pattern,

@@ -2,7 +2,10 @@ import type { Histogram, Metrics } from "../../lib/platform/index.ts";
 import { timerName } from "./run.ts";
 import type { Endpoint } from "./table.ts";
 
-/** A timer for each route, under Consul's name (`http.GET.v1.kv._`), there from the start. */
+/**
+ * Latency histograms for all routes, registered at startup under Consul's names, such as
+ * `http.GET.v1.kv._`.
+ */
 export class Timers {
   readonly #byEndpoint = new Map<Endpoint, ReadonlyMap<string, Histogram>>();
 
@@ -10,7 +13,7 @@ export class Timers {
     for (const endpoint of endpoints) {
       const timers = [...endpoint.byMethod.values()].map((route): [string, Histogram] => [
         route.method,
-        metrics.histogram(timerName(endpoint, route), `Time to answer ${route.method} ${route.path}, milliseconds; held answers count whole`),
+        metrics.histogram(timerName(endpoint, route), `Latency of ${route.method} ${route.path} in milliseconds, including time spent blocking`),
       ]);
       this.#byEndpoint.set(endpoint, new Map(timers));
     }

@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import { gzipSync } from "node:zlib";
 import { KvorumError } from "../../lib/util/errors.ts";
 
-/** The script and the style of the pages, by names that change with their content. */
+/** The web UI's script and stylesheet, with content-hashed file names. */
 export interface UiFiles {
   readonly script: string;
   readonly style: string;
@@ -16,31 +16,31 @@ export interface UiFile {
   readonly zipped: Buffer;
 }
 
-let known: UiFiles | undefined;
+let cached: UiFiles | undefined;
 
-/** The files that the build has made, read when somebody first looks at a page. Throws `config` when they are not there. */
+/** Returns the built UI assets, loading them on first use. Throws `config` if they are missing. */
 export function uiFiles(): UiFiles {
-  known ??= read();
-  return known;
+  cached ??= loadUiFiles();
+  return cached;
 }
 
 export function uiFile(name: string): UiFile | undefined {
   return uiFiles().files.get(name);
 }
 
-function read(): UiFiles {
+function loadUiFiles(): UiFiles {
   const here = dirname(fileURLToPath(import.meta.url));
-  // Beside the program when it is built, in dist/ when the source runs as it is.
-  const folder = [join(here, "ui"), join(here, "..", "..", "dist", "ui")].find(
+  // The assets are next to the bundle in a build, or in dist/ when running from source.
+  const directory = [join(here, "ui"), join(here, "..", "..", "dist", "ui")].find(
     (path) => existsSync(path) && readdirSync(path).some((name) => name.endsWith(".css")),
   );
-  if (folder === undefined) throw new KvorumError("config", "The web pages are not built: npm run build makes them");
+  if (directory === undefined) throw new KvorumError("config", "The web UI is not built; run npm run build");
   const files = new Map(
-    readdirSync(folder).map((name): [string, UiFile] => {
-      const content = readFileSync(join(folder, name));
+    readdirSync(directory).map((name): [string, UiFile] => {
+      const content = readFileSync(join(directory, name));
       return [name, { type: `${name.endsWith(".css") ? "text/css" : "text/javascript"}; charset=utf-8`, content, zipped: gzipSync(content) }];
     }),
   );
-  const named = (ending: string): string => [...files.keys()].find((name) => name.endsWith(ending)) ?? "";
-  return { script: named(".js"), style: named(".css"), files };
+  const findBySuffix = (ending: string): string => [...files.keys()].find((name) => name.endsWith(ending)) ?? "";
+  return { script: findBySuffix(".js"), style: findBySuffix(".css"), files };
 }

@@ -2,8 +2,8 @@ import { METHODS } from "node:http";
 import Router from "@koa/router";
 import type { Context, Middleware } from "koa";
 import type { RequestState } from "./api-router.ts";
-import { ASSETS, pageOf } from "./page.ts";
-import type { HttpConfig } from "./ports.ts";
+import { UI_ASSETS_PATH, renderUiPage } from "./page.ts";
+import type { HttpConfig } from "./interfaces.ts";
 import { setRedirect, setResponse } from "./send.ts";
 import { uiFile } from "./ui-files.ts";
 
@@ -30,9 +30,9 @@ export function createUiRouter(config: HttpConfig): Router<RequestState> {
   if (base !== "/") route(base.slice(0, -1), (ctx) => setRedirect(ctx, base));
   route("/robots.txt", (ctx) => setResponse(ctx, 200, PLAIN_TEXT, "User-agent: *\nDisallow: /\n"));
   route(`${base}{*directory/}index.html`, (ctx) => setResponse(ctx, 301, { Location: `./${ctx.search}` }));
-  route(`${base}${ASSETS}{*name}`, (ctx) => serveAsset(ctx, ctx.state.target.path.slice(base.length + ASSETS.length)));
+  route(`${base}${UI_ASSETS_PATH}{*name}`, (ctx) => serveAsset(ctx, ctx.state.target.path.slice(base.length + UI_ASSETS_PATH.length)));
   // The page chooses its view from the URL, so every other path serves the same document.
-  route(`${base}{*view}`, (ctx) => setResponse(ctx, 200, PAGE_HEADERS, pageOf(config, ctx.url.replace(/[?#].*/s, ""))));
+  route(`${base}{*view}`, (ctx) => setResponse(ctx, 200, PAGE_HEADERS, renderUiPage(config, ctx.url.replace(/[?#].*/s, ""))));
   return router;
 }
 

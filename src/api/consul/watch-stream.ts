@@ -1,40 +1,43 @@
 import { isUtf8 } from "node:buffer";
 import type { ErrorCode } from "../../lib/util/errors.ts";
 import { quoteJson } from "../../lib/util/json.ts";
-import type { Answer, Live, LiveSink } from "./answer.ts";
+import type { RouteResponse, LiveBody, LiveSink } from "./route-response.ts";
 import { Call, type CallSource } from "./call.ts";
 import { Gate } from "./gate.ts";
-import { JOURNAL_BEAT_MS, RESUMED_WATCHES, STREAM_EVENTS_MAX, WATCH_AGAIN_MS, WATCH_FAILED_MS } from "./limits.ts";
+import { STREAM_HEARTBEAT_MS, MAX_RESUMABLE_WATCHES, STREAM_EVENTS_MAX, WATCH_REPEAT_MS, WATCH_FAILED_MS } from "./limits.ts";
 import { SLOW_CLIENT_EVENT } from "./live-response.ts";
 import { Query } from "./query.ts";
 import type { Resolved } from "./resolve.ts";
 import type { Route, RouteContext } from "./route.ts";
 import { runCollected } from "./run.ts";
 
-const TOO_LARGE = quoteJson(`The answers that are due on this stream exceed ${STREAM_EVENTS_MAX / 2 ** 20} MiB together`);
+const TOO_LARGE = quoteJson(`Pending results on this stream exceed ${STREAM_EVENTS_MAX / 2 ** 20} MiB in total`);
 
-/** Errors that pass by themselves, such as during an election. Any other error ends the read. */
+/** Transient errors, such as those during an election. Any other error ends the watch. */
 const TRANSIENT_ERRORS = new Set<ErrorCode | undefined>(["no-leader", "not-leader", "leadership-lost", "timeout", "unavailable", "unknown-server"]);
 
-/** A read that a stream repeats whenever its answer has changed. */
-export interface Watched {
-  /** As the client wrote it, which is how it knows its answers. */
+/** A read that a stream repeats to detect changes. */
+export interface WatchSpec {
+  /** The read as the client specified it, which identifies it in events. */
   readonly name: string;
   /** The path and query of the equivalent plain read. */
   readonly url: string;
   readonly route: Route;
   readonly where: Resolved & { readonly kind: "endpoint" };
-  /** The index that the client knows; 0: it knows nothing. */
+  /** The last index that the client has seen, or 0 for none. */
   readonly index: number;
 }
 
-/** Many blocking queries on one connection, as server-sent events: those that one change answers go out in one piece. */
-export class WatchStream implements Live {
-  readonly #watched: readonly Watched[];
+/**
+ * Multiplexes blocking queries on one connection as server-sent events. Events caused by the same
+ * change are sent in one write.
+ */
+export class WatchStream implements LiveBody {
+  readonly #watched: readonly WatchSpec[];
   readonly #call: Call;
   readonly #context: RouteContext;
 
-  constructor(watched: readonly Watched[], call: Call, context: RouteContext) {
+  constructor(watched: readonly WatchSpec[], call: Call, context: RouteContext) {
     this.#watched = watched;
     this.#call = call;
     this.#context = context;
@@ -43,73 +46,75 @@ export class WatchStream implements Live {
   listen(sink: LiveSink): Disposable {
     const { clock } = this.#context.platform;
     let waiting = "";
-    /** Reads that have been answered. They ask again when their events are out. */
-    let told: Followed[] = [];
+    /** Reads that have returned a change. They are reissued once their events are sent. */
+    let changed: WatchPoller[] = [];
     let closed = false;
     const sendWhenReady = (): void => sink.afterEncoding(send);
-    let beat = clock.after(JOURNAL_BEAT_MS, sendWhenReady);
+    let heartbeat = clock.after(STREAM_HEARTBEAT_MS, sendWhenReady);
     function send(): void {
-      if (closed) return; // what was about to go out when the client went
-      beat[Symbol.dispose]();
-      const text = waiting === "" ? ":\n\n" : waiting; // a comment shows that the connection lives
+      if (closed) return; // The client disconnected while a send was scheduled.
+      heartbeat[Symbol.dispose]();
+      const text = waiting === "" ? ":\n\n" : waiting; // A comment serves as the heartbeat.
       waiting = "";
       if (!sink.write(text)) return sink.end(SLOW_CLIENT_EVENT);
-      beat = clock.after(JOURNAL_BEAT_MS, sendWhenReady);
-      const again = told;
-      told = [];
+      heartbeat = clock.after(STREAM_HEARTBEAT_MS, sendWhenReady);
+      const again = changed;
+      changed = [];
       clock.soon(() => {
-        if (!closed) for (const one of again) one.ask();
+        if (!closed) for (const one of again) one.poll();
       });
     }
-    const tell: Tell = (from, event, facts) => {
-      if (event === "change" && waiting.length + facts.length * from.watchers > STREAM_EVENTS_MAX) return from.refuse(413, TOO_LARGE);
-      if (event === "change") told.push(from);
+    const emit: EmitEvent = (from, event, data) => {
+      if (event === "change" && waiting.length + data.length * from.watchers > STREAM_EVENTS_MAX) return from.reject(413, TOO_LARGE);
+      if (event === "change") changed.push(from);
       if (waiting === "") clock.soon(sendWhenReady);
-      const id = followed.length > RESUMED_WATCHES ? "" : `id: ${followed.map(({ index }) => index).join(".")}\n`;
-      waiting += `${id}event: ${event}\ndata: ${facts}\n\n`.repeat(from.watchers);
+      const id = pollers.length > MAX_RESUMABLE_WATCHES ? "" : `id: ${pollers.map(({ index }) => index).join(".")}\n`;
+      waiting += `${id}event: ${event}\ndata: ${data}\n\n`.repeat(from.watchers);
     };
     const gate = new Gate(this.#context.config);
-    const reads = new Map<string, Followed>();
-    const followed = this.#watched.map((watched) => {
+    const reads = new Map<string, WatchPoller>();
+    const pollers = this.#watched.map((watched) => {
       const key = `${watched.index} ${watched.name}`;
-      const read = reads.get(key) ?? new Followed({ watched, call: this.#call, context: this.#context, gate, tell });
+      const read = reads.get(key) ?? new WatchPoller({ watched, call: this.#call, context: this.#context, gate, emit });
       reads.set(key, read);
       read.watchers += 1;
       return read;
     });
-    for (const one of reads.values()) one.ask();
+    for (const one of reads.values()) one.poll();
     return {
       [Symbol.dispose]: () => {
         closed = true;
-        beat[Symbol.dispose]();
+        heartbeat[Symbol.dispose]();
         for (const one of reads.values()) one.stop();
       },
     };
   }
 }
 
-type Tell = (from: Followed, event: "change" | "refused" | "retrying" | "resumed", facts: string) => void;
+type EmitEvent = (from: WatchPoller, event: "change" | "refused" | "retrying" | "resumed", data: string) => void;
 
-interface FollowedOptions {
-  readonly watched: Watched;
-  /** The request that began the stream: its token and address are those of all its reads. */
+interface WatchPollerOptions {
+  readonly watched: WatchSpec;
+  /** The request that opened the stream. All reads use its token and address. */
   readonly call: Call;
   readonly context: RouteContext;
   readonly gate: Gate;
-  readonly tell: Tell;
+  readonly emit: EmitEvent;
 }
 
-/** Asks one read again and again; to its route it is a client of its own. */
-class Followed implements CallSource {
+/** Repeats one blocking read. Its route sees it as a separate client. */
+class WatchPoller implements CallSource {
   readonly method = "GET";
   readonly url: string;
   readonly remoteAddress: string | undefined;
   readonly remotePort: number | undefined;
   readonly stream: AsyncIterable<Uint8Array>;
   index: number;
-  /** How often the client has asked for just this: it is read once, and each gets its event. */
+  /**
+   * How many times the client listed this read. It runs once, and each occurrence gets an event.
+   */
   watchers = 0;
-  readonly #options: FollowedOptions;
+  readonly #options: WatchPollerOptions;
   readonly #quotedName: string;
   #cancel: (() => void) | undefined;
   #pause: Disposable | undefined;
@@ -117,7 +122,7 @@ class Followed implements CallSource {
   /** Whether the client has been told that this read is failing. */
   #retrying = false;
 
-  constructor(options: FollowedOptions) {
+  constructor(options: WatchPollerOptions) {
     const { call, watched } = options;
     this.#options = options;
     this.#quotedName = quoteJson(watched.name);
@@ -141,18 +146,18 @@ class Followed implements CallSource {
     this.#cancel = cancel;
   }
 
-  invite(): void {
-    // there is no body
+  sendContinue(): void {
+    // A watched read has no body.
   }
 
-  readonly ask = (): void => {
+  readonly poll = (): void => {
     const { watched, context, gate } = this.#options;
     const { path, rest, rawQuery } = watched.where;
     // A retry does not block, so that the client learns promptly that the read works again.
     const index = this.#retrying ? 0 : this.index;
-    // Of a parameter that is given twice the first counts.
+    // The first occurrence of a parameter wins, so this overrides the client's `index`.
     const query = Query.parse(`index=${index}&${rawQuery}`) ?? Query.NONE;
-    runCollected(watched.route, new Call({ path, rest, query }, this), context, gate, this.#answered);
+    runCollected(watched.route, new Call({ path, rest, query }, this), context, gate, this.#onResponse);
   };
 
   stop(): void {
@@ -161,42 +166,42 @@ class Followed implements CallSource {
     this.#cancel?.();
   }
 
-  readonly #answered = (answer: Answer): void => {
+  readonly #onResponse = (response: RouteResponse): void => {
     this.#cancel = undefined;
     if (this.#stopped) return;
-    const { tell, context } = this.#options;
+    const { emit, context } = this.#options;
     const { clock } = context.platform;
-    if (TRANSIENT_ERRORS.has(answer.errorCode)) {
-      if (!this.#retrying) tell(this, "retrying", this.#facts(answer.status, bodyOf(answer)));
+    if (TRANSIENT_ERRORS.has(response.errorCode)) {
+      if (!this.#retrying) emit(this, "retrying", this.#formatEventData(response.status, formatEventBody(response)));
       this.#retrying = true;
-      this.#pause = clock.after(WATCH_FAILED_MS, this.ask);
+      this.#pause = clock.after(WATCH_FAILED_MS, this.poll);
       return;
     }
-    const index = resultIndex(answer);
-    if (index === undefined) return this.refuse(answer.status, bodyOf(answer));
+    const index = resultIndex(response);
+    if (index === undefined) return this.reject(response.status, formatEventBody(response));
     const wasRetrying = this.#retrying;
     this.#retrying = false;
     if (index === this.index) {
-      if (wasRetrying) tell(this, "resumed", this.#facts(answer.status, "null"));
-      this.#pause = clock.after(WATCH_AGAIN_MS, this.ask);
+      if (wasRetrying) emit(this, "resumed", this.#formatEventData(response.status, "null"));
+      this.#pause = clock.after(WATCH_REPEAT_MS, this.poll);
       return;
     }
     this.index = index;
-    tell(this, "change", this.#facts(answer.status, bodyOf(answer)));
+    emit(this, "change", this.#formatEventData(response.status, formatEventBody(response)));
   };
 
-  /** Ends this read; `body` is JSON. */
-  refuse(status: number, body: string): void {
-    this.#options.tell(this, "refused", this.#facts(status, body));
+  /** Ends this watch with a `refused` event. `body` is JSON. */
+  reject(status: number, body: string): void {
+    this.#options.emit(this, "refused", this.#formatEventData(status, body));
   }
 
-  #facts(status: number, body: string): string {
+  #formatEventData(status: number, body: string): string {
     return `{"Watch":${this.#quotedName},"Status":${status},"Index":${this.index},"Body":${body}}`;
   }
 }
 
 /** Returns the index of a successful read. Some errors carry an index too, but are not results. */
-function resultIndex({ status, errorCode, headers }: Answer): number | undefined {
+function resultIndex({ status, errorCode, headers }: RouteResponse): number | undefined {
   const position = headers.indexOf("X-Consul-Index");
   const isResult = errorCode === undefined && (status === 200 || status === 404);
   return isResult && position !== -1 ? Number(headers[position + 1]) : undefined;
@@ -206,7 +211,7 @@ function resultIndex({ status, errorCode, headers }: Answer): number | undefined
  * Returns the JSON that follows `"Body":`. JSON is embedded as it is and other text as a string.
  * Bytes that are not valid UTF-8 become a base64 string, followed by an `Encoding` field.
  */
-function bodyOf({ body, json }: Answer): string {
+function formatEventBody({ body, json }: RouteResponse): string {
   if (typeof body === "string") return json ? body : quoteJson(body);
   if (!(body instanceof Uint8Array)) return "null";
   const bytes = Buffer.from(body.buffer, body.byteOffset, body.byteLength);

@@ -1,38 +1,42 @@
 import type { Duplex } from "node:stream";
 import type { Context } from "koa";
 
-/** What Go's server says to what it cannot read, before it ends the connection. */
-export function refusal(status = "400 Bad Request"): string {
+/**
+ * Formats the response that Go's server sends for a malformed request before closing the
+ * connection.
+ */
+export function formatProtocolError(status = "400 Bad Request"): string {
   return `HTTP/1.1 ${status}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n${status}`;
 }
 
-/** Ends a connection whose request had a head that could be read, but not understood; `why` when there is more to say. */
-export function refuse(ctx: Context, why?: string): void {
+/** Responds with 400 and closes the connection, for a request head that parsed but is invalid. */
+export function rejectMalformedRequest(ctx: Context, reason?: string): void {
   ctx.respond = false;
-  ctx.socket.end(refusal(why === undefined ? undefined : `400 Bad Request: ${why}`));
+  ctx.socket.end(formatProtocolError(reason === undefined ? undefined : `400 Bad Request: ${reason}`));
 }
 
 const AMBIGUOUS = /^Duplicate Content-Length|can't be present/;
 
-/** What Node tells of a request that it could not parse. */
+/** An error from Node's HTTP parser. */
 interface ParserError extends Error {
   readonly code?: string;
-  /** In words, of what the parser refuses. */
+  /** The parser's description of the problem. */
   readonly reason?: string;
   readonly rawPacket?: Buffer;
 }
 
 /**
- * Answers what Node's parser refuses as Go's server does.
- * @param answerOdd takes a well-formed head whose method Node does not know; its answer is sent and the connection lives until its next byte
+ * Responds to requests that Node's parser rejects, as Go's server does. `onUnknownMethod` builds
+ * the response to a well-formed request with an unrecognized method; that connection stays open
+ * until the client sends more data.
  */
 export function onClientError(
   error: ParserError,
   socket: Duplex & { readonly bytesRead?: number },
-  answerOdd: (method: string, target: string) => string | undefined,
+  onUnknownMethod: (method: string, target: string) => string | undefined,
 ): void {
   if (error.code === "ERR_HTTP_REQUEST_TIMEOUT") {
-    // a connection that is only kept ready has sent nothing: it may wait
+    // An idle connection that has sent nothing may stay open.
     if (socket.bytesRead !== 0) socket.destroy();
     return;
   }
@@ -41,24 +45,24 @@ export function onClientError(
     return;
   }
   if (error.code === "HPE_HEADER_OVERFLOW") {
-    socket.end(refusal("431 Request Header Fields Too Large"));
+    socket.end(formatProtocolError("431 Request Header Fields Too Large"));
     return;
   }
   if (error.code === "HPE_INVALID_VERSION") {
-    socket.end(refusal("400 Bad Request: unsupported protocol version"));
+    socket.end(formatProtocolError("400 Bad Request: unsupported protocol version"));
     return;
   }
-  // Go takes some of these. A server behind a proxy must not: the two could see different requests in the same bytes (RFC 9112 §11.2).
+  // Go accepts some of these, but they allow request smuggling behind a proxy (RFC 9112 §11.2).
   if (error.reason !== undefined && AMBIGUOUS.test(error.reason)) {
-    socket.end(refusal(`400 Bad Request: ${error.reason}`));
+    socket.end(formatProtocolError(`400 Bad Request: ${error.reason}`));
     return;
   }
   const line = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+) ([^ \r\n]+) HTTP\/1\.[01]\r?\n/.exec(error.rawPacket?.toString("latin1") ?? "");
-  const answer = error.code === "HPE_INVALID_METHOD" && line !== null ? answerOdd(line[1] ?? "", line[2] ?? "") : undefined;
-  if (answer === undefined) {
-    socket.end(refusal());
+  const response = error.code === "HPE_INVALID_METHOD" && line !== null ? onUnknownMethod(line[1] ?? "", line[2] ?? "") : undefined;
+  if (response === undefined) {
+    socket.end(formatProtocolError());
     return;
   }
-  socket.write(answer, "latin1");
-  socket.once("data", () => socket.destroy()); // the parser cannot go on behind its error
+  socket.write(response, "latin1");
+  socket.once("data", () => socket.destroy()); // The parser cannot recover from the error.
 }

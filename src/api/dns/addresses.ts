@@ -1,4 +1,4 @@
-import { type CatalogNode, nodeAddresses, type OfferedAddresses, reachedPort, type ServiceInstance, serviceAddresses } from "../../model/index.ts";
+import { type CatalogNode, nodeAddresses, type OfferedAddresses, getEffectivePort, type ServiceInstance, serviceAddresses } from "../../model/index.ts";
 import { TYPE } from "./codes.ts";
 import type { DnsIdentity } from "./settings.ts";
 
@@ -16,7 +16,7 @@ export function serviceAddress(service: ServiceInstance, type: number, datacente
 
 /** Returns the port that corresponds to the service's address. */
 export function servicePort(service: ServiceInstance, datacenter: string, identity: DnsIdentity): number {
-  return reachedPort(service, usesWanAddress(datacenter, identity));
+  return getEffectivePort(service, usesWanAddress(datacenter, identity));
 }
 
 function usesWanAddress(datacenter: string, identity: DnsIdentity): boolean {

@@ -1,6 +1,6 @@
 import { unreachable } from "../../lib/util/assert.ts";
 import { durationToMs, parseDuration } from "../../lib/util/duration.ts";
-import { ipText } from "../../lib/util/ip.ts";
+import { formatIpBytes } from "../../lib/util/ip.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import type { CheckedInstance } from "../../model/index.ts";
 import { type AnswerContext, type AnswerSteps, type ResolveContext, shuffled } from "./answer-steps.ts";
@@ -126,7 +126,7 @@ function* fillService(reply: Reply, question: Question, parsed: Extract<ParsedQu
 function* fillQuery(reply: Reply, question: Question, parsed: Extract<ParsedQueryName, { kind: "query" }>, context: ResolveContext): AnswerSteps<void> {
   const subnet = question.edns?.subnet;
   reply.forEverybody = false;
-  const found: LookupResult = yield { ...STABLE_SHAPE, ...parsed, clientIp: subnet === undefined ? context.clientIp : (ipText(subnet.address) ?? "") };
+  const found: LookupResult = yield { ...STABLE_SHAPE, ...parsed, clientIp: subnet === undefined ? context.clientIp : (formatIpBytes(subnet.address) ?? "") };
   if (found.kind !== "query") return setServerFailure(reply);
   if (found.found === undefined) return setNegativeResponse(reply, RCODE.nameError, context);
   const { instances, ttl, service } = found.found;

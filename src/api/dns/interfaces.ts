@@ -1,11 +1,11 @@
-import type { Backend, MethodName, Read, ReadMeta, RequestOf, ResponseOf } from "../../model/index.ts";
+import type { Backend, MethodName, ReadResponse, ReadMeta, MethodRequest, MethodResponse } from "../../model/index.ts";
 
 /** The read methods used by the DNS server. */
 export type LocalMethod = Extract<MethodName, "Catalog.Nodes" | "Catalog.NodeServices" | "Health.ServiceNodes" | "Internal.Services">;
 
 /** The result of reading local state. */
 export interface LocalRead<M extends LocalMethod> {
-  readonly value: ResponseOf<M> extends Read<infer V> ? V : never;
+  readonly value: MethodResponse<M> extends ReadResponse<infer V> ? V : never;
   readonly meta: ReadMeta;
   /** Calls `changed` once when the result changes. Must be called in the same tick as the read. */
   watch(changed: () => void): Disposable;
@@ -16,20 +16,20 @@ export interface LocalRead<M extends LocalMethod> {
  * `node`.
  */
 export interface LocalReads {
-  read<M extends LocalMethod>(method: M, request: RequestOf<M>): LocalRead<M>;
+  read<M extends LocalMethod>(method: M, request: MethodRequest<M>): LocalRead<M>;
   /** Returns this server's current leader contact status. */
   contact(): Omit<ReadMeta, "index">;
   /**
    * Executes a prepared query locally. Returns `undefined` if it needs an RPC. Throws `not-found`.
    */
-  execute(request: RequestOf<"Query.Execute">): LocalExecution | undefined;
+  execute(request: MethodRequest<"Query.Execute">): LocalExecution | undefined;
   /** Whether ACLs filter the results. Defaults to false. */
   readonly isGuarded?: boolean;
 }
 
 /** The result of executing a prepared query against local state. */
 export interface LocalExecution {
-  readonly execution: ResponseOf<"Query.Execute">;
+  readonly execution: MethodResponse<"Query.Execute">;
   /**
    * True if the instances are unordered and the caller must shuffle them. Otherwise they are
    * specific to this client and cannot be watched.
@@ -45,8 +45,8 @@ export type DnsRpcBackend = Pick<Backend, "call">;
 export interface DnsAgentCache {
   get<M extends "Health.ServiceNodes" | "Query.Execute">(
     method: M,
-    request: RequestOf<M>,
+    request: MethodRequest<M>,
     options: { readonly maxAgeMs: number | undefined; readonly staleIfErrorMs: number; readonly mustRevalidate: boolean },
     onCancel: (cancel: () => void) => void,
-  ): Promise<{ readonly answer: ResponseOf<M> }>;
+  ): Promise<{ readonly answer: MethodResponse<M> }>;
 }

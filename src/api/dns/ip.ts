@@ -1,4 +1,4 @@
-import { ipBytes as bytesOf, withoutMapping } from "../../lib/util/ip.ts";
+import { parseIpBytes as bytesOf, unmapIpv4 } from "../../lib/util/ip.ts";
 
 /**
  * Parses an IP address into 4 or 16 bytes, unmapping IPv4-mapped addresses. Returns `undefined` if
@@ -6,7 +6,7 @@ import { ipBytes as bytesOf, withoutMapping } from "../../lib/util/ip.ts";
  */
 export function ipBytes(ip: string): Buffer | undefined {
   const bytes = bytesOf(ip);
-  return bytes && withoutMapping(bytes);
+  return bytes && unmapIpv4(bytes);
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
-import { passBugs, unreachable } from "../../lib/util/assert.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
-import type { CheckedInstance, ReadOptions, RequestOf, ResponseOf } from "../../model/index.ts";
+import { crashOnBug, unreachable } from "../../lib/util/assert.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import type { CheckedInstance, ReadOptions, MethodRequest, MethodResponse } from "../../model/index.ts";
 import type { AnswerSources } from "./answer-sources.ts";
 import type { DnsAgentCache, DnsRpcBackend, LocalExecution, LocalMethod, LocalRead, LocalReads } from "./interfaces.ts";
 import { SHORT_CACHE_TTL_MS, STALE_THRESHOLD_MS } from "./limits.ts";
@@ -110,7 +110,7 @@ export class LookupResolver {
     return found;
   }
 
-  #local<M extends LocalMethod>(local: LocalReads, method: M, request: RequestOf<M>, { maxStaleMs }: DnsSettings): LocalRead<M> | undefined {
+  #local<M extends LocalMethod>(local: LocalReads, method: M, request: MethodRequest<M>, { maxStaleMs }: DnsSettings): LocalRead<M> | undefined {
     const read = local.read(method, request);
     if (read.meta.lastContactMs > maxStaleMs) return undefined;
     this.#countIfStale(read.meta.lastContactMs);
@@ -152,9 +152,9 @@ export class LookupResolver {
     try {
       return await this.#fetch(lookup, settings);
     } catch (error) {
-      passBugs(error);
+      crashOnBug(error);
       if (error instanceof KvorumError && error.code === "unknown-datacenter") return emptyResult(lookup);
-      this.#options.logger.warn("Lookup failed", { kind: lookup.kind, error: messageOf(error) });
+      this.#options.logger.warn("Lookup failed", { kind: lookup.kind, error: getErrorMessage(error) });
       return FAILED;
     }
   }
@@ -214,7 +214,7 @@ export class LookupResolver {
     }
   }
 
-  #trackStaleness<R extends ResponseOf<LocalMethod>>(read: R): R {
+  #trackStaleness<R extends MethodResponse<LocalMethod>>(read: R): R {
     this.#countIfStale(read.meta.lastContactMs);
     return read;
   }
@@ -248,7 +248,7 @@ function toLookupResult(lookup: Extract<Lookup, { kind: "node" | "instances" }>,
   return { kind: "instances", instances: value as readonly CheckedInstance[] };
 }
 
-type NodeRead = ResponseOf<"Catalog.NodeServices">["value"];
+type NodeRead = MethodResponse<"Catalog.NodeServices">["value"];
 
 /**
  * Returns the cache key of a lookup. The separator is safe because names cannot contain an
@@ -271,7 +271,7 @@ function queryRequest(
   { query, datacenter, clientIp }: Extract<Lookup, { kind: "query" }>,
   place: DnsIdentity,
   settings: DnsSettings,
-): RequestOf<"Query.Execute"> {
+): MethodRequest<"Query.Execute"> {
   return {
     idOrName: query,
     connect: false,
@@ -285,7 +285,7 @@ function buildReadOptions(datacenter: string, { allowStale, maxStaleMs }: DnsSet
   return { datacenter, token: "", consistency: allowStale ? "stale" : "default", maxStaleMs, minIndex: 0, maxWaitMs: 0, filter: "" };
 }
 
-function instancesRequest(lookup: Extract<Lookup, { kind: "instances" }>, settings: DnsSettings): RequestOf<"Health.ServiceNodes"> {
+function instancesRequest(lookup: Extract<Lookup, { kind: "instances" }>, settings: DnsSettings): MethodRequest<"Health.ServiceNodes"> {
   const { service, tag, connect, datacenter } = lookup;
   return { service, connect, tags: tag === "" ? [] : [tag], nodeMeta: {}, near: "", options: buildReadOptions(datacenter, settings) };
 }

@@ -1,4 +1,4 @@
-import type { CatalogNode, CheckedInstance, QueryFound } from "../../model/index.ts";
+import type { CatalogNode, CheckedInstance, PreparedQueryResult } from "../../model/index.ts";
 import type { DnsRecord } from "./records.ts";
 
 /** A request for data needed to build a response. Names are lowercase. */
@@ -22,7 +22,7 @@ export type LookupResult =
    * `shuffle` is true if the instances must be shuffled, and false if they are already in response
    * order.
    */
-  | { readonly kind: "query"; readonly found: QueryFound | undefined; readonly byChance: boolean }
+  | { readonly kind: "query"; readonly found: PreparedQueryResult | undefined; readonly byChance: boolean }
   | { readonly kind: "reverse"; readonly target: string | undefined }
   | { readonly kind: "elsewhere"; readonly records: readonly DnsRecord[] }
   | { readonly kind: "failed" };

@@ -1,6 +1,6 @@
 import dnsPacket, { type Answer } from "dns-packet";
 import { type Connection, type Logger, type Platform, parseAddress } from "../../lib/platform/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { frameDnsMessage, MessageReader } from "./frames.ts";
 import { RECURSIONS_MAX, UDP_MAX_BYTES } from "./limits.ts";
 import type { DnsMetrics } from "./metrics.ts";
@@ -70,7 +70,7 @@ export class Recursors {
       if (code === NO_ERROR || code === NAME_ERROR) return answer;
       this.#logger.debug("Recursor returned an error", { recursor, code });
     } catch (error) {
-      this.#logger.warn("Recursor did not respond", { recursor, error: messageOf(error) });
+      this.#logger.warn("Recursor did not respond", { recursor, error: getErrorMessage(error) });
     }
     this.#metrics.recursorFailed.add(1);
     return undefined;
@@ -79,25 +79,25 @@ export class Recursors {
   async #exchange(recursor: string, question: Buffer, transport: "udp" | "tcp", timeoutMs: number): Promise<Buffer> {
     const { host, port } = parseAddress(recursor);
     const [ip = host] = await this.#platform.network.resolve(host);
-    const asked = Buffer.from(question);
-    asked.writeUInt16BE(this.#platform.random.int(0x1_0000), 0);
-    return transport === "udp" ? this.#overUdp(ip, port, asked, timeoutMs) : this.#overTcp(ip, port, asked, timeoutMs);
+    const query = Buffer.from(question);
+    query.writeUInt16BE(this.#platform.random.int(0x1_0000), 0);
+    return transport === "udp" ? this.#overUdp(ip, port, query, timeoutMs) : this.#overTcp(ip, port, query, timeoutMs);
   }
 
-  async #overUdp(host: string, port: number, asked: Buffer, timeoutMs: number): Promise<Buffer> {
+  async #overUdp(host: string, port: number, query: Buffer, timeoutMs: number): Promise<Buffer> {
     let settle: ((answer: Buffer | Error) => void) | undefined;
     const answered = new Promise<Buffer>((resolve, reject) => {
       settle = (answer) => (answer instanceof Error ? reject(answer) : resolve(answer));
     });
     const socket = await this.#platform.network.bindDatagrams(host.includes(":") ? "[::]:0" : "0.0.0.0:0", {
       onMessage: (bytes, from) => {
-        if (from.host === host && from.port === port && bytes.length <= UDP_MAX_BYTES && isResponseTo(bytes, asked)) settle?.(bytes);
+        if (from.host === host && from.port === port && bytes.length <= UDP_MAX_BYTES && isResponseTo(bytes, query)) settle?.(bytes);
       },
       onSendFailed: (_to, error) => settle?.(error),
     });
     const deadline = this.#platform.clock.after(timeoutMs, () => settle?.(new Error(`no response in ${timeoutMs} ms`)));
     try {
-      socket.send(asked, { host, port });
+      socket.send(query, { host, port });
       return await answered;
     } finally {
       deadline[Symbol.dispose]();
@@ -105,7 +105,7 @@ export class Recursors {
     }
   }
 
-  async #overTcp(host: string, port: number, asked: Buffer, timeoutMs: number): Promise<Buffer> {
+  async #overTcp(host: string, port: number, query: Buffer, timeoutMs: number): Promise<Buffer> {
     let connection: Connection | undefined;
     let deadline: Disposable | undefined;
     let over = false;
@@ -117,7 +117,7 @@ export class Recursors {
           reader.push(bytes);
           const message = reader.next();
           if (message === undefined) return;
-          if (isResponseTo(message, asked)) resolve(message);
+          if (isResponseTo(message, query)) resolve(message);
           else reject(new Error("response does not match the query"));
         };
         const handlers = { onData, onClose: (error: Error | undefined) => reject(error ?? new Error("EOF")) };
@@ -127,7 +127,7 @@ export class Recursors {
           .then((opened) => {
             connection = opened;
             if (over) opened.destroy();
-            else opened.write(frameDnsMessage(asked));
+            else opened.write(frameDnsMessage(query));
           }, reject);
       });
     } finally {
@@ -139,19 +139,19 @@ export class Recursors {
 }
 
 /** Returns whether a message is the response to a query, with the same ID, name, type and class. */
-function isResponseTo(bytes: Buffer, asked: Buffer): boolean {
-  if (bytes.length < 12 || bytes.readUInt16BE(0) !== asked.readUInt16BE(0) || (bytes.readUInt16BE(2) & 0x8000) === 0) return false;
-  const end = questionEnd(asked);
+function isResponseTo(bytes: Buffer, query: Buffer): boolean {
+  if (bytes.length < 12 || bytes.readUInt16BE(0) !== query.readUInt16BE(0) || (bytes.readUInt16BE(2) & 0x8000) === 0) return false;
+  const end = questionEnd(query);
   return (
-    bytes.length >= end && bytes.readUInt16BE(4) === 1 && bytes.toString("latin1", 12, end).toLowerCase() === asked.toString("latin1", 12, end).toLowerCase()
+    bytes.length >= end && bytes.readUInt16BE(4) === 1 && bytes.toString("latin1", 12, end).toLowerCase() === query.toString("latin1", 12, end).toLowerCase()
   );
 }
 
 /** Returns the end offset of the question section in a validated message. */
-function questionEnd(asked: Buffer): number {
+function questionEnd(query: Buffer): number {
   let at = 12;
-  for (let length = asked[at] ?? 0; length > 0; length = asked[at] ?? 0) at += length + 1;
-  return Math.min(asked.length, at + 5);
+  for (let length = query[at] ?? 0; length > 0; length = query[at] ?? 0) at += length + 1;
+  return Math.min(query.length, at + 5);
 }
 
 function isTruncated(answer: Buffer): boolean {

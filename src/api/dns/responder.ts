@@ -1,6 +1,6 @@
 import type { Histogram, Logger, MonotonicMs, Platform } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import { answerQuestion, answerReverse } from "./answer.ts";
 import { AnswerSources } from "./answer-sources.ts";
@@ -82,8 +82,8 @@ export class Responder {
   }
 
   #handleError(error: unknown, bytes: Buffer): Response {
-    passBugs(error);
-    this.#options.logger.error("Failed to handle DNS query", { error: messageOf(error) });
+    crashOnBug(error);
+    this.#options.logger.error("Failed to handle DNS query", { error: getErrorMessage(error) });
     const decoded = decodeQuestion(bytes);
     return decoded.kind === "question" ? encodeReply(emptyReply(decoded.question, RCODE.serverFailure), true) : undefined;
   }

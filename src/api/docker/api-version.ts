@@ -1,5 +1,5 @@
-/** Whether one version of the API, such as `1.9`, comes before another, such as `1.41`. */
-export function isBefore(one: string, other: string): boolean {
+/** Returns whether one API version, such as `1.9`, is older than another, such as `1.41`. */
+export function isOlderApiVersion(one: string, other: string): boolean {
   const ours = one.split(".").map(Number);
   const theirs = other.split(".").map(Number);
   for (let at = 0; at < Math.max(ours.length, theirs.length); at++) {

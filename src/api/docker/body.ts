@@ -5,21 +5,24 @@ import type { JsonValue } from "../../lib/util/json.ts";
 import { JsonSyntaxError, parseJson } from "../../lib/util/json-parse.ts";
 import { MAX_BODY_BYTES } from "./limits.ts";
 
-/** Reads a whole body. Rejects with `too-large`. */
-export async function bytesOf(request: IncomingMessage): Promise<Buffer> {
+/** Reads the whole request body. Rejects with `too-large` if it exceeds the limit. */
+export async function readRequestBody(request: IncomingMessage): Promise<Buffer> {
   const body = new ByteCollector();
   let size = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
     size += chunk.length;
-    // what is left is read and thrown away, so that the client sees the answer
+    // Discard the excess instead of aborting, so that the client receives the response.
     if (size <= MAX_BODY_BYTES) body.add(chunk);
   }
-  if (size > MAX_BODY_BYTES) throw new KvorumError("too-large", `The request has a body of ${size} bytes; at most ${MAX_BODY_BYTES} are taken`);
+  if (size > MAX_BODY_BYTES) throw new KvorumError("too-large", `Request body of ${size} bytes exceeds the limit of ${MAX_BODY_BYTES} bytes`);
   return body.take();
 }
 
-/** The first value in a body, as Go's decoder reads it; `undefined`: there is none. Throws `bad-request`. */
-export function jsonIn(bytes: Buffer): JsonValue | undefined {
+/**
+ * Parses the first JSON value in a body, like Go's decoder. Returns `undefined` for an empty body,
+ * and throws `bad-request` for invalid JSON.
+ */
+export function parseJsonBody(bytes: Buffer): JsonValue | undefined {
   const text = bytes.toString("utf8");
   if (text.trim() === "") return undefined;
   try {

@@ -2,14 +2,20 @@ import type { IncomingMessage } from "node:http";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { authorizeCaller, type Privilege } from "../callers/index.ts";
 import { EventLog } from "./events/log.ts";
-import type { EngineApiContext } from "./own.ts";
-import { targetOf } from "./target.ts";
+import type { EngineApiContext } from "./system-routes.ts";
+import { parseEngineTarget } from "./target.ts";
 
-/** As on the HTTP API. Docker's command line sends it when `HttpHeaders` in its `config.json` has it. */
+/**
+ * The same token header as in the HTTP API. The Docker CLI sends it if it is set under
+ * `HttpHeaders` in `config.json`.
+ */
 export const TOKEN_HEADER = "x-consul-token";
 
-/** Files and terminals of containers, which `GET` opens too. What is mounted into one may be anything of the machine. */
-const OPENS_CONTAINERS = /\/containers\/.+\/(archive|export|attach\/ws)$/;
+/**
+ * `GET` endpoints that expose a container's files or terminal. They need write access, because a
+ * container can mount any host path.
+ */
+const CONTAINER_ACCESS_PATHS = /\/containers\/.+\/(archive|export|attach\/ws)$/;
 
 /** The privileges of the routes that do not simply need `engine`. */
 const PRIVILEGES: ReadonlyMap<string, readonly Privilege[]> = new Map([
@@ -21,8 +27,8 @@ const PRIVILEGES: ReadonlyMap<string, readonly Privilege[]> = new Map([
   ["POST /swarm/join", ["engine", "enroll"]],
 ]);
 
-/** The context in which a request is answered: the cluster is asked with the request's token, where it has one. */
-export function contextOf(context: EngineApiContext, { headers }: IncomingMessage): EngineApiContext {
+/** Returns a context that uses the request's token, if it has one, for cluster calls. */
+export function withRequestToken(context: EngineApiContext, { headers }: IncomingMessage): EngineApiContext {
   const token = headers[TOKEN_HEADER];
   const { port } = context;
   return typeof token !== "string" || token === "" || port.withToken === undefined ? context : { ...context, port: port.withToken(token) };
@@ -31,17 +37,23 @@ export function contextOf(context: EngineApiContext, { headers }: IncomingMessag
 /** Rejects with `permission-denied` unless the client may send this request to the listener. */
 export async function checkCaller({ port }: EngineApiContext, request: IncomingMessage): Promise<void> {
   if (port.callers === undefined) return;
-  const route = `${request.method} ${targetOf(request.url ?? "/").path}`;
+  const route = `${request.method} ${parseEngineTarget(request.url ?? "/").path}`;
   const token = String(request.headers[TOKEN_HEADER] ?? "");
   for (const privilege of PRIVILEGES.get(route) ?? ["engine"]) await authorizeCaller(port.callers(), { request, token, privilege });
 }
 
-/** Refuses what the token may not ask of this node's engine: rule `host`, `read` to look and `write` for all else. Rejects with `permission-denied`. */
+/**
+ * Authorizes a request to the local engine: read-only requests need `host:read`, and all others
+ * `host:write`. Rejects with `permission-denied`.
+ */
 export async function checkHost({ port }: Pick<EngineApiContext, "port">, method: string, path: string): Promise<void> {
-  await port.checkHost?.(onlyLooks(method, path) ? "read" : "write");
+  await port.checkHost?.(isReadOnly(method, path) ? "read" : "write");
 }
 
-/** The context of a request that concerns cluster and engine alike: who may not see the engine's half gets the cluster's, as if this node had no engine. */
+/**
+ * Returns the context for a request that covers both the cluster and the engine. If the token may
+ * not access the engine, the context has none, so only cluster data is returned.
+ */
 export async function withVisibleEngine(context: EngineApiContext, method: string, path: string): Promise<EngineApiContext> {
   if (context.engine === undefined) return context;
   try {
@@ -53,7 +65,10 @@ export async function withVisibleEngine(context: EngineApiContext, method: strin
   }
 }
 
-/** The context of `GET /events`: it has only the sources that the token may see. Rejects with `permission-denied` when that leaves none. */
+/**
+ * Returns the context for `GET /events`, limited to the sources that the token may read. Rejects
+ * with `permission-denied` if there are none.
+ */
 export async function withVisibleEvents(context: EngineApiContext): Promise<EngineApiContext> {
   const visible = await withVisibleEngine(context, "GET", "/events");
   try {
@@ -65,12 +80,12 @@ export async function withVisibleEvents(context: EngineApiContext): Promise<Engi
   }
 }
 
-/** Docker's daemon compares the path as it is decoded. */
-function onlyLooks(method: string, path: string): boolean {
+/** Returns whether a request is read-only. Matches the decoded path, as the Docker daemon does. */
+function isReadOnly(method: string, path: string): boolean {
   if (method !== "GET" && method !== "HEAD") return false;
   try {
-    return !OPENS_CONTAINERS.test(decodeURIComponent(path));
+    return !CONTAINER_ACCESS_PATHS.test(decodeURIComponent(path));
   } catch {
-    return false; // the engine refuses it anyway
+    return false; // The engine rejects an invalid path anyway.
   }
 }

@@ -1,31 +1,34 @@
 import type { Server } from "node:http";
 import type { ListenOptions } from "node:net";
 import { formatAddress, listenAtPath } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 
-/** Begins to listen at `unix:///PATH` or `tcp://HOST:PORT`. Gives the address as bound. Rejects with `unavailable`. */
+/**
+ * Listens on `unix:///PATH` or `tcp://HOST:PORT` and returns the bound address. Rejects with
+ * `unavailable` on failure.
+ */
 export async function listen(server: Server, address: string): Promise<string> {
   const path = /^unix:\/\/(.+)$/.exec(address)?.[1];
   try {
-    if (path === undefined) return await open(server, tcpPlace(address));
+    if (path === undefined) return await open(server, parseTcpAddress(address));
     await listenAtPath(server, path);
     return address;
   } catch (error) {
     if (error instanceof KvorumError) throw error;
-    throw new KvorumError("unavailable", `Cannot listen on ${address}: ${messageOf(error)}`, { cause: error });
+    throw new KvorumError("unavailable", `Cannot listen on ${address}: ${getErrorMessage(error)}`, { cause: error });
   }
 }
 
-function tcpPlace(address: string): ListenOptions {
+function parseTcpAddress(address: string): ListenOptions {
   const [, host = "", port = ""] = /^tcp:\/\/(.*):(\d+)\/?$/.exec(address) ?? [];
   if (port === "") throw new KvorumError("config", `Cannot listen on ${address}: it is neither unix:///PATH nor tcp://HOST:PORT`);
   return { host: host.replace(/^\[|\]$/g, "") || "0.0.0.0", port: Number(port) };
 }
 
-function open(server: Server, place: ListenOptions): Promise<string> {
+function open(server: Server, options: ListenOptions): Promise<string> {
   return new Promise((resolve, reject) => {
     server.once("error", reject);
-    server.listen(place, () => {
+    server.listen(options, () => {
       server.removeListener("error", reject);
       const bound = server.address();
       resolve(bound === null || typeof bound === "string" ? "" : `tcp://${formatAddress(bound.address, bound.port)}`);

@@ -3,14 +3,17 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
 import type { EngineResponse } from "../../model/index.ts";
-import { answer, refusal } from "./answer.ts";
-import { bytesOf, jsonIn } from "./body.ts";
+import { engineApiResponse, engineApiError } from "./response.ts";
+import { readRequestBody, parseJsonBody } from "./body.ts";
 import { API_VERSION } from "./limits.ts";
-import type { EngineApiContext } from "./own.ts";
-import { pass } from "./pass.ts";
+import type { EngineApiContext } from "./system-routes.ts";
+import { proxyToEngine } from "./proxy.ts";
 import { withProgrammed } from "./programmed.ts";
 
-/** On networks of the engine that stand for one of the cluster: its id. The runner of tasks makes them. */
+/**
+ * Label with the swarm network's ID. The task runner sets it on the local engine network that backs
+ * the swarm network.
+ */
 const LABEL_NETWORK = "io.kvorum.network.id";
 
 const LABEL_PREDEFINED = "com.docker.swarm.predefined";
@@ -24,65 +27,75 @@ export interface NetworkCall {
   readonly response: ServerResponse;
 }
 
-/** Whether a request is about networks of which some may be the cluster's. Connecting a container to one is the engine's own affair. */
-export function isOfNetworks(method: string, path: string): boolean {
+/**
+ * Returns whether a request may involve swarm networks. Connecting a container to a network is left
+ * to the engine.
+ */
+export function isNetworkRequest(method: string, path: string): boolean {
   return /^(GET \/networks(\/[^/]+)?|DELETE \/networks\/[^/]+|POST \/networks\/(create|prune))$/.test(`${method} ${path}`);
 }
 
-/** Answers with the networks of the cluster and those of this node's engine together. `undefined`: the engine has answered itself. */
-export async function answerNetworks(context: EngineApiContext, call: NetworkCall): Promise<EngineResponse | undefined> {
+/**
+ * Handles a network request across both swarm and local networks. Returns `undefined` if it was
+ * proxied to the engine.
+ */
+export async function handleNetworkRequest(context: EngineApiContext, call: NetworkCall): Promise<EngineResponse | undefined> {
   const { method, path } = call;
-  if (context.port.state().state !== "active") return toEngine(context, call);
+  if (context.port.state().state !== "active") return forwardToEngine(context, call);
   if (method === "GET" && path === "/networks") return list(context, call);
   if (path === "/networks/create") return create(context, call);
   if (path === "/networks/prune") return prune(context, call);
-  return one(context, call);
+  return handleSingleNetwork(context, call);
 }
 
-/** Without an engine there are only those of the cluster. */
-async function toEngine(
+/** Proxies the request to the local engine. Without an engine, there are no local networks. */
+async function forwardToEngine(
   { engine, hidden }: EngineApiContext,
   { request, response, method, path }: NetworkCall,
   body?: Buffer,
 ): Promise<EngineResponse | undefined> {
   if (engine !== undefined) {
-    await pass(engine.address, request, response, body);
+    await proxyToEngine(engine.address, request, response, body);
     return undefined;
   }
   if (hidden !== undefined) throw hidden;
-  return method === "GET" && path === "/networks" ? answer(200, []) : refusal(404, `network ${decodeURIComponent(path.slice("/networks/".length))} not found`);
+  return method === "GET" && path === "/networks" ? engineApiResponse(200, []) : engineApiError(404, `network ${decodeURIComponent(path.slice("/networks/".length))} not found`);
 }
 
 async function list(context: EngineApiContext, call: NetworkCall): Promise<EngineResponse> {
-  const [ours, local] = await Promise.all([askCluster(context, call).catch((error: unknown) => withoutCluster(context, error)), askEngine(context, call)]);
+  const [cluster, local] = await Promise.all([callCluster(context, call).catch((error: unknown) => ignoreErrorOnWorker(context, error)), callEngine(context, call)]);
   if (local !== undefined && local.status !== 200) return local;
-  const locals = objectsIn(local?.body as JsonValue);
-  if (ours === undefined) return answer(200, locals.map(asShared));
-  if (ours.status !== 200) return ours;
-  const shown = objectsIn(ours.body as JsonValue);
-  return answer(200, [...(await visible(context, shown)), ...locals.filter((network) => standsFor(network) === undefined)]);
+  const locals = toObjectList(local?.body as JsonValue);
+  if (cluster === undefined) return engineApiResponse(200, locals.map(asSwarmNetwork));
+  if (cluster.status !== 200) return cluster;
+  const shown = toObjectList(cluster.body as JsonValue);
+  return engineApiResponse(200, [...(await filterVisible(context, shown)), ...locals.filter((network) => getSwarmNetworkId(network) === undefined)]);
 }
 
-/** A worker can tell what its tasks use while nobody leads the cluster. */
-function withoutCluster({ port }: EngineApiContext, error: unknown): undefined {
+/** Ignores cluster errors on a worker, so that it can list its tasks' networks without a leader. */
+function ignoreErrorOnWorker({ port }: EngineApiContext, error: unknown): undefined {
   if (port.state().manager || !(error instanceof KvorumError)) throw error;
 }
 
-/** One of the engine's as the cluster would show it, where it stands for one of the cluster. */
-function asShared(network: JsonObject): JsonObject {
-  const id = standsFor(network);
+/** Presents a local network as the swarm network that it backs, if any. */
+function asSwarmNetwork(network: JsonObject): JsonObject {
+  const id = getSwarmNetworkId(network);
   return id === undefined ? network : { ...network, Id: id, Driver: "overlay", Scope: "swarm" };
 }
 
-/** A manager sees all networks of the cluster, a worker that of published ports and those that its tasks use. Those that every engine has for itself are shown as the engine's. */
-async function visible(context: EngineApiContext, all: readonly JsonObject[]): Promise<readonly JsonObject[]> {
+/**
+ * Returns the swarm networks visible on this node: all on a manager, and on a worker the ingress
+ * network and those its tasks use. Predefined networks are omitted, because each engine lists its
+ * own.
+ */
+async function filterVisible(context: EngineApiContext, all: readonly JsonObject[]): Promise<readonly JsonObject[]> {
   const networks = all.filter((network) => !isPredefined(network));
   if (context.port.state().manager) return networks;
   const standing = await context.engine?.client.list({
     method: "GET",
     path: `/networks?filters=${encodeURIComponent(JSON.stringify({ label: [LABEL_NETWORK] }))}`,
   });
-  const here = new Set(objectsIn(standing).map(standsFor));
+  const here = new Set(toObjectList(standing).map(getSwarmNetworkId));
   return networks.filter(({ Id, Ingress }) => Ingress === true || here.has(String(Id)));
 }
 
@@ -91,92 +104,98 @@ function isPredefined({ Labels }: JsonObject): boolean {
 }
 
 async function create(context: EngineApiContext, call: NetworkCall): Promise<EngineResponse | undefined> {
-  const bytes = await bytesOf(call.request);
-  const body = jsonIn(bytes);
+  const bytes = await readRequestBody(call.request);
+  const body = parseJsonBody(bytes);
   const { Driver, Scope, Ingress, Name } = isJsonObject(body) ? body : {};
-  if (Driver !== "overlay" && Scope !== "swarm" && Ingress !== true) return toEngine(context, call, bytes);
+  if (Driver !== "overlay" && Scope !== "swarm" && Ingress !== true) return forwardToEngine(context, call, bytes);
   if (!context.port.state().manager)
-    return refusal(403, "Cannot create a multi-host network from a worker node. Please create the network from a manager node.");
+    return engineApiError(403, "Cannot create a multi-host network from a worker node. Please create the network from a manager node.");
   const taken =
     typeof Name === "string" && Name !== ""
-      ? await askEngine(context, { ...call, method: "GET", path: `/networks/${encodeURIComponent(Name)}`, query: "" })
+      ? await callEngine(context, { ...call, method: "GET", path: `/networks/${encodeURIComponent(Name)}`, query: "" })
       : undefined;
-  if (isLocal(taken) && objectOf(taken)["Name"] === Name) return refusal(409, `network with name ${Name} already exists`);
-  return askCluster(context, call, body);
+  if (isLocal(taken) && getBodyObject(taken)["Name"] === Name) return engineApiError(409, `network with name ${Name} already exists`);
+  return callCluster(context, call, body);
 }
 
 async function prune(context: EngineApiContext, call: NetworkCall): Promise<EngineResponse> {
-  const local = await askEngine(context, call);
+  const local = await callEngine(context, call);
   if (local !== undefined && local.status !== 200) return local;
-  const ours = context.port.state().manager ? await askCluster(context, call) : answer(200, {});
-  const deleted = [ours, local].flatMap((said) => {
-    const names = objectOf(said)["NetworksDeleted"];
+  const cluster = context.port.state().manager ? await callCluster(context, call) : engineApiResponse(200, {});
+  const deleted = [cluster, local].flatMap((response) => {
+    const names = getBodyObject(response)["NetworksDeleted"];
     return isJsonArray(names) ? names : [];
   });
-  return answer(200, { NetworksDeleted: deleted.length === 0 ? null : deleted });
+  return engineApiResponse(200, { NetworksDeleted: deleted.length === 0 ? null : deleted });
 }
 
-/** `GET` and `DELETE` of one network, which may be the cluster's or the engine's. */
-async function one(context: EngineApiContext, call: NetworkCall): Promise<EngineResponse | undefined> {
+/** Handles `GET` or `DELETE` of a single swarm or local network. */
+async function handleSingleNetwork(context: EngineApiContext, call: NetworkCall): Promise<EngineResponse | undefined> {
   const text = decodeURIComponent(call.path.slice("/networks/".length));
-  const look = { ...call, method: "GET" };
+  const getCall = { ...call, method: "GET" };
   const scope = new URLSearchParams(call.query).get("scope") ?? "";
-  const [ours, local] = await Promise.all([
-    scope === "local" ? undefined : askCluster(context, look),
-    scope === "swarm" ? undefined : askEngine(context, { ...look, query: "" }),
+  const [cluster, local] = await Promise.all([
+    scope === "local" ? undefined : callCluster(context, getCall),
+    scope === "swarm" ? undefined : callEngine(context, { ...getCall, query: "" }),
   ]);
-  const found = objectOf(ours?.status === 200 ? ours : undefined);
+  const found = getBodyObject(cluster?.status === 200 ? cluster : undefined);
   const isMeant = scope === "swarm" || found["Id"] === text;
-  const [shared] = isMeant && isPredefined(found) ? [found] : await visible(context, ours?.status === 200 ? [found] : []);
+  const [shared] = isMeant && isPredefined(found) ? [found] : await filterVisible(context, cluster?.status === 200 ? [found] : []);
   if (shared === undefined)
-    return isLocal(local) || ours === undefined || ours.status !== 200 ? toEngine(context, call) : refusal(404, `network ${text} not found`);
+    return isLocal(local) || cluster === undefined || cluster.status !== 200 ? forwardToEngine(context, call) : engineApiError(404, `network ${text} not found`);
   if (isLocal(local)) {
-    const [wanted, other] = [rank(objectOf(local), text), rank(shared, text)];
-    if (wanted > other) return toEngine(context, call);
-    if (wanted === other) return refusal(400, `network ${text} is ambiguous (2 matches found on name)`);
+    const [wanted, other] = [rank(getBodyObject(local), text), rank(shared, text)];
+    if (wanted > other) return forwardToEngine(context, call);
+    if (wanted === other) return engineApiError(400, `network ${text} is ambiguous (2 matches found on name)`);
   }
-  if (call.method === "GET") return answer(200, await asSeenHere(context, call, shared));
-  if (!context.port.state().manager) return refusal(403, `network ${text} belongs to the swarm: remove it on a manager`);
-  return askCluster(context, { ...call, path: `/networks/${String(shared["Id"])}` });
+  if (call.method === "GET") return engineApiResponse(200, await withLocalDetails(context, call, shared));
+  if (!context.port.state().manager) return engineApiError(403, `network ${text} belongs to the swarm: remove it on a manager`);
+  return callCluster(context, { ...call, path: `/networks/${String(shared["Id"])}` });
 }
 
-/** How exactly a text names a network. */
+/** Ranks how well `text` identifies a network: 2 for its ID, 1 for its name, otherwise 0. */
 function rank({ Id, Name }: JsonObject, text: string): number {
   return Id === text ? 2 : Name === text ? 1 : 0;
 }
 
-/** A network of the cluster with what this node knows of it when a container here uses it: all that are on it. */
-async function asSeenHere(context: EngineApiContext, call: NetworkCall, { Peers, Services, ...shared }: JsonObject): Promise<JsonObject> {
-  const local = objectOf(await askEngine(context, { ...call, path: `/networks/${encodeURIComponent(String(shared["Name"]))}`, query: "" }));
+/**
+ * Adds local containers, peers and endpoints to a swarm network, if a container on this node uses
+ * it.
+ */
+async function withLocalDetails(context: EngineApiContext, call: NetworkCall, { Peers, Services, ...shared }: JsonObject): Promise<JsonObject> {
+  const local = getBodyObject(await callEngine(context, { ...call, path: `/networks/${encodeURIComponent(String(shared["Name"]))}`, query: "" }));
   const { Containers } = local;
-  if (standsFor(local) !== shared["Id"] || !isJsonObject(Containers) || Object.keys(Containers).length === 0) return shared;
+  if (getSwarmNetworkId(local) !== shared["Id"] || !isJsonObject(Containers) || Object.keys(Containers).length === 0) return shared;
   const services = isJsonObject(Services) ? { Services: withEndpoints(Services, Object.values(Containers).filter(isJsonObject)) } : {};
   const seen = { ...shared, Labels: shared["Labels"] ?? {}, Containers, ...(Peers === undefined ? {} : { Peers }), ...services };
   const programmed = await context.port.programmed?.(String(shared["Id"]));
   return programmed === undefined ? seen : withProgrammed(seen, programmed, context.port.state().nodeAddress);
 }
 
-/** Services on a network with the endpoints of the tasks that run here. */
+/** Fills in the endpoint IDs of the tasks that run on this node. */
 function withEndpoints(services: JsonObject, containers: readonly JsonObject[]): JsonObject {
   const endpoints = new Map(containers.map(({ Name, EndpointID = "" }) => [Name, EndpointID]));
   const known = (task: JsonObject): JsonObject => ({ ...task, EndpointID: endpoints.get(task["Name"]) ?? task["EndpointID"] ?? "" });
   return Object.fromEntries(
-    Object.entries(services).map(([name, service]) => [name, isJsonObject(service) ? { ...service, Tasks: objectsIn(service["Tasks"]).map(known) } : service]),
+    Object.entries(services).map(([name, service]) => [name, isJsonObject(service) ? { ...service, Tasks: toObjectList(service["Tasks"]).map(known) } : service]),
   );
 }
 
 function isLocal(found: EngineResponse | undefined): boolean {
-  return found?.status === 200 && standsFor(objectOf(found)) === undefined;
+  return found?.status === 200 && getSwarmNetworkId(getBodyObject(found)) === undefined;
 }
 
-/** The network of the cluster that one of the engine stands for; `undefined`: it is the engine's own. */
-function standsFor({ Labels }: JsonObject): string | undefined {
+/**
+ * Returns the ID of the swarm network that a local network backs, or `undefined` if it is purely
+ * local.
+ */
+function getSwarmNetworkId({ Labels }: JsonObject): string | undefined {
   const id = isJsonObject(Labels) ? Labels[LABEL_NETWORK] : undefined;
   return typeof id === "string" ? id : undefined;
 }
 
-/** A network of the cluster by its name; `undefined`: there is none. */
-export async function clusterNetwork({ port }: EngineApiContext, name: string): Promise<JsonObject | undefined> {
+/** Looks up a swarm network by name. Returns `undefined` if it does not exist. */
+export async function findSwarmNetwork({ port }: EngineApiContext, name: string): Promise<JsonObject | undefined> {
   const { nodeId, state } = port.state();
   if (state !== "active") return undefined;
   const asked = { method: "GET", path: `/networks/${encodeURIComponent(name)}`, query: "", version: API_VERSION, body: undefined, registryAuth: "" };
@@ -184,22 +203,22 @@ export async function clusterNetwork({ port }: EngineApiContext, name: string): 
   return status === 200 && isJsonObject(body as JsonValue) ? (body as JsonObject) : undefined;
 }
 
-function askCluster({ port }: EngineApiContext, { method, path, query, version }: NetworkCall, body?: JsonValue): Promise<EngineResponse> {
+function callCluster({ port }: EngineApiContext, { method, path, query, version }: NetworkCall, body?: JsonValue): Promise<EngineResponse> {
   return port.request({ method, path, query, version, body, node: port.state().nodeId, registryAuth: "" });
 }
 
-/** `undefined`: this node has no engine. */
-async function askEngine({ engine }: EngineApiContext, { method, path, query }: NetworkCall): Promise<EngineResponse | undefined> {
+/** Calls the local engine. Returns `undefined` if this node has none. */
+async function callEngine({ engine }: EngineApiContext, { method, path, query }: NetworkCall): Promise<EngineResponse | undefined> {
   if (engine === undefined) return undefined;
   const { status, body } = await engine.client.call({ method, path: query === "" ? path : `${path}?${query}` });
   return { status, body: body.length === 0 ? undefined : parseJson(body.toString("utf8")) };
 }
 
-function objectOf(said: EngineResponse | undefined): JsonObject {
-  const body = said?.body as JsonValue | undefined;
+function getBodyObject(response: EngineResponse | undefined): JsonObject {
+  const body = response?.body as JsonValue | undefined;
   return isJsonObject(body) ? body : {};
 }
 
-function objectsIn(value: JsonValue | undefined): readonly JsonObject[] {
+function toObjectList(value: JsonValue | undefined): readonly JsonObject[] {
   return isJsonArray(value) ? value.filter(isJsonObject) : [];
 }

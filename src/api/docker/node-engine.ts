@@ -3,23 +3,25 @@ import type { Clock } from "../../lib/platform/index.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
 import { isJsonObject } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
-import { API_VERSION, FACTS_TIMEOUT_MS, MIN_API_VERSION } from "./limits.ts";
+import { API_VERSION, ENGINE_PROBE_TIMEOUT_MS, MIN_API_VERSION } from "./limits.ts";
 
-/** What the API says of itself in each answer. */
-export interface ApiFacts {
+/** Server details reported in the headers of every response. */
+export interface ApiServerInfo {
   readonly version: string;
   readonly minVersion: string;
   readonly server: string;
   readonly os: string;
-  /** `undefined`: is not told. */
+  /** `undefined` omits the `Docker-Experimental` header. */
   readonly experimental: boolean | undefined;
 }
 
-/** The container engine of this node. It may be away, and come back as another version. */
+/**
+ * This node's container engine. It may be unreachable, and may restart with a different version.
+ */
 export class NodeEngine implements Disposable {
   readonly address: EngineAddress;
   readonly client: Engine;
-  #facts: ApiFacts | undefined;
+  #serverInfo: ApiServerInfo | undefined;
 
   constructor(host: string, clock: Clock) {
     this.address = parseDockerHost(host);
@@ -30,28 +32,35 @@ export class NodeEngine implements Disposable {
     this.client[Symbol.dispose]();
   }
 
-  /** `GET /version`, as the engine answers it now. Rejects with `unavailable` or `timeout`. */
+  /**
+   * Fetches `GET /version` from the engine and updates the cached server details. Rejects with
+   * `unavailable` or `timeout`.
+   */
   async version(): Promise<JsonObject> {
-    const { headers, body } = await this.client.request({ method: "GET", path: "/version", timeoutMs: FACTS_TIMEOUT_MS });
+    const { headers, body } = await this.client.request({ method: "GET", path: "/version", timeoutMs: ENGINE_PROBE_TIMEOUT_MS });
     const value: JsonValue = parseJson(body.toString("utf8"));
-    const said = isJsonObject(value) ? value : {};
-    this.#facts = {
-      version: text(said["ApiVersion"], API_VERSION),
-      minVersion: text(said["MinAPIVersion"], MIN_API_VERSION),
-      server: text(headers["server"], "Docker"),
-      os: text(said["Os"], "linux"),
-      experimental: said["Experimental"] === true,
+    const info = isJsonObject(value) ? value : {};
+    this.#serverInfo = {
+      version: stringOr(info["ApiVersion"], API_VERSION),
+      minVersion: stringOr(info["MinAPIVersion"], MIN_API_VERSION),
+      server: stringOr(headers["server"], "Docker"),
+      os: stringOr(info["Os"], "linux"),
+      experimental: info["Experimental"] === true,
     };
-    return said;
+    return info;
   }
 
-  /** What it was when it was last asked; asks it when nobody has. `undefined`: it is not there. */
-  async facts(): Promise<ApiFacts | undefined> {
-    if (this.#facts === undefined) await this.version().catch(() => undefined); // whoever needs the engine itself is told why
-    return this.#facts;
+  /**
+   * Returns the cached server details, fetching them if necessary. Returns `undefined` if that
+   * fails.
+   */
+  async getServerInfo(): Promise<ApiServerInfo | undefined> {
+    // Requests that need the engine report the error themselves.
+    if (this.#serverInfo === undefined) await this.version().catch(() => undefined);
+    return this.#serverInfo;
   }
 }
 
-function text(value: unknown, otherwise: string): string {
-  return typeof value === "string" && value !== "" ? value : otherwise;
+function stringOr(value: unknown, fallback: string): string {
+  return typeof value === "string" && value !== "" ? value : fallback;
 }

@@ -1,8 +1,11 @@
 import { isJsonArray, isJsonObject, type JsonObject } from "../../lib/util/json.ts";
 import type { EngineRequest, EngineResponse, ProgrammedNetwork } from "../../model/index.ts";
-import type { SwarmPort } from "./ports.ts";
+import type { SwarmNodeApi } from "./interfaces.ts";
 
-/** A network of the cluster with what this node has programmed of it, in place of what the cluster knows. Only the cluster has names for nodes. */
+/**
+ * Replaces a swarm network's peers and addresses with this node's data plane state. Peer names
+ * still come from the cluster.
+ */
 export function withProgrammed(network: JsonObject, { addresses, virtualIps }: ProgrammedNetwork, ownAddress: string): JsonObject {
   const known = isJsonArray(network["Peers"]) ? network["Peers"].filter(isJsonObject) : [];
   const nodes = [...new Set([ownAddress, ...Object.values(addresses)])];
@@ -10,10 +13,13 @@ export function withProgrammed(network: JsonObject, { addresses, virtualIps }: P
   return { ...network, Peers, Addresses: { ...addresses }, VirtualIPs: Object.fromEntries(Object.entries(virtualIps).map(([ip, tasks]) => [ip, [...tasks]])) };
 }
 
-/** Adds to an answer of the leader what this node knows better: only `GET /networks/{id}` has such. */
-export async function asSeenBy(port: SwarmPort, { method, path }: EngineRequest, response: EngineResponse): Promise<EngineResponse> {
+/**
+ * Adds this node's data plane state to the leader's response to `GET /networks/{id}`. Other
+ * responses are unchanged.
+ */
+export async function addLocalNetworkState(swarm: SwarmNodeApi, { method, path }: EngineRequest, response: EngineResponse): Promise<EngineResponse> {
   const body = response.body as JsonObject | undefined;
   if (method !== "GET" || response.status !== 200 || !/^\/networks\/[^/]+$/.test(path) || !isJsonObject(body)) return response;
-  const programmed = await port.programmed?.(String(body["Id"]));
-  return programmed === undefined ? response : { ...response, body: withProgrammed(body, programmed, port.state().nodeAddress) };
+  const programmed = await swarm.programmed?.(String(body["Id"]));
+  return programmed === undefined ? response : { ...response, body: withProgrammed(body, programmed, swarm.state().nodeAddress) };
 }

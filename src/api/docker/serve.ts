@@ -1,56 +1,58 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { type AuditRecord, formatAddress } from "../../lib/platform/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { EngineResponse } from "../../model/index.ts";
-import { apiHeaders, refusal, send } from "./answer.ts";
-import { isBefore } from "./api-version.ts";
-import { bytesOf, jsonIn } from "./body.ts";
-import { askCluster, isOfCluster, MEMBERSHIP_ROUTES, whyNotManager } from "./cluster.ts";
-import { isCreate, withResolvers } from "./create-container.ts";
+import { apiHeaders, engineApiError, sendEngineResponse } from "./response.ts";
+import { isOlderApiVersion } from "./api-version.ts";
+import { readRequestBody, parseJsonBody } from "./body.ts";
+import { handleClusterRequest, isClusterPath, MEMBERSHIP_ROUTES, getNotManagerReason } from "./cluster.ts";
+import { isContainerCreate, withResolvers } from "./create-container.ts";
 import { serveEvents } from "./events/serve.ts";
-import { faultAnswer } from "./faults.ts";
-import { checkCaller, checkHost, contextOf, withVisibleEngine, withVisibleEvents } from "./host-access.ts";
-import { FACTS_TIMEOUT_MS } from "./limits.ts";
-import { isOfLogs, serveLogs } from "./logs/serve.ts";
-import { answerNetworks, isOfNetworks } from "./networks.ts";
-import type { ApiFacts, NodeEngine } from "./node-engine.ts";
-import { type EngineApiContext, OWN } from "./own.ts";
-import { pass } from "./pass.ts";
-import { isStart, startContainer } from "./start-container.ts";
-import { type Target, targetOf } from "./target.ts";
-import { asksForTasks, listByTask } from "./task-containers.ts";
-import { waitForIndex } from "./waited.ts";
-import { OWN_FACTS, withoutEngine } from "./without-engine.ts";
+import { toEngineErrorResponse } from "./errors.ts";
+import { checkCaller, checkHost, withRequestToken, withVisibleEngine, withVisibleEvents } from "./host-access.ts";
+import { ENGINE_PROBE_TIMEOUT_MS } from "./limits.ts";
+import { isLogsRequest, serveLogs } from "./logs/serve.ts";
+import { handleNetworkRequest, isNetworkRequest } from "./networks.ts";
+import type { ApiServerInfo, NodeEngine } from "./node-engine.ts";
+import { type EngineApiContext, SYSTEM_ROUTES } from "./system-routes.ts";
+import { proxyToEngine } from "./proxy.ts";
+import { isContainerStart, startContainer } from "./start-container.ts";
+import { type Target, parseEngineTarget } from "./target.ts";
+import { hasIsTaskFilter, listByTask } from "./task-containers.ts";
+import { waitForIndex } from "./blocking-query.ts";
+import { FALLBACK_SERVER_INFO, respondWithoutEngine } from "./without-engine.ts";
 
-/** Whether the API answers a request itself, with or without an engine. */
-export function isAnsweredHere(method: string, path: string): boolean {
-  return isOfCluster(path) || path === "/events" || OWN[`${asGet(method)} ${path}`] !== undefined || isOfNetworks(asGet(method), path);
+/** Returns whether the agent handles a request itself instead of proxying it to the engine. */
+export function isHandledByAgent(method: string, path: string): boolean {
+  return isClusterPath(path) || path === "/events" || SYSTEM_ROUTES[`${asGet(method)} ${path}`] !== undefined || isNetworkRequest(asGet(method), path);
 }
 
-/** Answers one request, by the leader of the cluster or by the engine of this node. Never rejects. */
-export async function serve(api: EngineApiContext, request: IncomingMessage, response: ServerResponse): Promise<void> {
-  const context = contextOf(api, request);
-  const target = targetOf(request.url ?? "/");
+/**
+ * Handles one Engine API request, through the cluster leader or the local engine. Never rejects.
+ */
+export async function serveEngineRequest(api: EngineApiContext, request: IncomingMessage, response: ServerResponse): Promise<void> {
+  const context = withRequestToken(api, request);
+  const target = parseEngineTarget(request.url ?? "/");
   const method = request.method ?? "GET";
-  const facts = (await context.engine?.facts()) ?? OWN_FACTS;
-  const manner = { facts, version: target.version };
+  const facts = (await context.engine?.getServerInfo()) ?? FALLBACK_SERVER_INFO;
+  const sendOptions = { facts, version: target.version };
   try {
     await checkCaller(context, request);
-    if (isAnsweredHere(method, target.path)) {
-      const refused = wrongVersion(target, facts);
-      const answer = refused ?? (await answered(context, { ...target, facts, request, response }));
-      if (answer !== undefined) send(response, answer, refused === undefined ? manner : { ...manner, facts: { ...facts, experimental: undefined } });
+    if (isHandledByAgent(method, target.path)) {
+      const versionError = checkApiVersion(target, facts);
+      const result = versionError ?? (await handleInAgent(context, { ...target, facts, request, response }));
+      if (result !== undefined) sendEngineResponse(response, result, versionError === undefined ? sendOptions : { ...sendOptions, facts: { ...facts, experimental: undefined } });
     } else if (context.engine !== undefined) {
-      const answer = await askEngine(context, context.engine, { ...target, method, request, response });
-      if (answer !== undefined) send(response, answer, manner);
+      const result = await handleEngineRequest(context, context.engine, { ...target, method, request, response });
+      if (result !== undefined) sendEngineResponse(response, result, sendOptions);
     } else if (target.path === "/_ping") sendPing(response);
-    else send(response, withoutEngine(method, target.path), manner);
+    else sendEngineResponse(response, respondWithoutEngine(method, target.path), sendOptions);
   } catch (error) {
-    context.logger.debug("Cannot answer", { method, path: target.path, error: messageOf(error) });
+    context.logger.debug("Request failed", { method, path: target.path, error: getErrorMessage(error) });
     if (response.headersSent) response.destroy();
-    // the cluster can be asked while the engine is away
-    else if (target.path === "/_ping" && faultAnswer(error).status !== 403) sendPing(response);
-    else send(response, faultAnswer(error), manner);
+    // Ping must succeed without the engine, so that cluster commands still work.
+    else if (target.path === "/_ping" && toEngineErrorResponse(error).status !== 403) sendPing(response);
+    else sendEngineResponse(response, toEngineErrorResponse(error), sendOptions);
   }
   if (asGet(method) !== "GET" || response.statusCode === 403) await audit(context, request, { method, path: target.path, status: response.statusCode });
 }
@@ -66,29 +68,29 @@ async function audit(
   platform.audit({ ...what, accessorId, from, userAgent: headers["user-agent"] ?? "", host: headers.host ?? "" });
 }
 
-/** Answers what is about this node alone. `undefined`: the engine has answered itself. */
-async function askEngine(
+/** Handles a request for the local engine. Returns `undefined` if it was proxied. */
+async function handleEngineRequest(
   context: EngineApiContext,
   { client, address }: NodeEngine,
   { method, request, response, ...target }: Target & { readonly method: string; readonly request: IncomingMessage; readonly response: ServerResponse },
 ): Promise<EngineResponse | undefined> {
   // Clients ping before every command, so a hung engine would block the cluster's commands too.
-  if (target.path === "/_ping") await client.ping(FACTS_TIMEOUT_MS);
+  if (target.path === "/_ping") await client.ping(ENGINE_PROBE_TIMEOUT_MS);
   else await checkHost(context, method, target.path);
-  if (asksForTasks(method, target.path, target.query)) return listByTask(client, target.query);
-  if (isStart(method, target.path)) return startContainer(context, client, target);
-  await pass(address, request, response, isCreate(method, target.path) ? await withResolvers(client, request) : undefined);
+  if (hasIsTaskFilter(method, target.path, target.query)) return listByTask(client, target.query);
+  if (isContainerStart(method, target.path)) return startContainer(context, client, target);
+  await proxyToEngine(address, request, response, isContainerCreate(method, target.path) ? await withResolvers(client, request) : undefined);
   return undefined;
 }
 
-interface Asked extends Target {
-  readonly facts: ApiFacts;
+interface AgentRequest extends Target {
+  readonly facts: ApiServerInfo;
   readonly request: IncomingMessage;
   readonly response: ServerResponse;
 }
 
-/** `undefined`: the answer has been sent already. */
-async function answered(context: EngineApiContext, { request, response, facts, ...target }: Asked): Promise<EngineResponse | undefined> {
+/** Handles a request in the agent. Returns `undefined` if the response has already been sent. */
+async function handleInAgent(context: EngineApiContext, { request, response, facts, ...target }: AgentRequest): Promise<EngineResponse | undefined> {
   const { path, query } = target;
   const method = asGet(request.method ?? "GET");
   const version = target.version ?? facts.version;
@@ -96,40 +98,40 @@ async function answered(context: EngineApiContext, { request, response, facts, .
     await serveEvents(await withVisibleEvents(context), response, { query, facts });
     return undefined;
   }
-  if (isOfNetworks(method, path)) return answerNetworks(await withVisibleEngine(context, method, path), { method, path, query, version, request, response });
-  if (isOfLogs(method, path)) return serveLogs(context, response, { path, query, version, facts });
-  const own = OWN[`${method} ${path}`];
-  if (own !== undefined) return own(path === "/info" ? await withVisibleEngine(context, method, path) : context, { version, query });
+  if (isNetworkRequest(method, path)) return handleNetworkRequest(await withVisibleEngine(context, method, path), { method, path, query, version, request, response });
+  if (isLogsRequest(method, path)) return serveLogs(context, response, { path, query, version, facts });
+  const systemRoute = SYSTEM_ROUTES[`${method} ${path}`];
+  if (systemRoute !== undefined) return systemRoute(path === "/info" ? await withVisibleEngine(context, method, path) : context, { version, query });
   if (MEMBERSHIP_ROUTES.includes(`${method} ${path}`)) await context.port.checkSwarm?.("membership");
-  if (method === "GET" && whyNotManager(context.port.state()) === undefined) await waitForIndex(context.port, response, { path, query });
-  return askCluster(context.port, {
+  if (method === "GET" && getNotManagerReason(context.port.state()) === undefined) await waitForIndex(context.port, response, { path, query });
+  return handleClusterRequest(context.port, {
     method,
     path,
     query,
     version,
-    body: jsonIn(await bytesOf(request)),
+    body: parseJsonBody(await readRequestBody(request)),
     ...(method === "GET" && { acceptsBytes: true }),
     node: context.port.state().nodeId,
     registryAuth: String(request.headers["x-registry-auth"] ?? ""),
   });
 }
 
-/** The refusal of a version that is not spoken; `undefined`: this one is. */
-function wrongVersion({ version }: Target, { version: newest, minVersion }: ApiFacts): EngineResponse | undefined {
+/** Returns an error response if the client's API version is unsupported, otherwise `undefined`. */
+function checkApiVersion({ version }: Target, { version: newest, minVersion }: ApiServerInfo): EngineResponse | undefined {
   if (version === undefined) return undefined;
-  if (isBefore(newest, version)) return refusal(400, `client version ${version} is too new. Maximum supported API version is ${newest}`);
-  if (!isBefore(version, minVersion)) return undefined;
-  return refusal(400, `client version ${version} is too old. Minimum supported API version is ${minVersion}, please upgrade your client to a newer version`);
+  if (isOlderApiVersion(newest, version)) return engineApiError(400, `client version ${version} is too new. Maximum supported API version is ${newest}`);
+  if (!isOlderApiVersion(version, minVersion)) return undefined;
+  return engineApiError(400, `client version ${version} is too old. Minimum supported API version is ${minVersion}, please upgrade your client to a newer version`);
 }
 
-/** A client asks this first, to learn which version it may speak. */
+/** Responds to `/_ping`, which clients use to negotiate the API version. */
 function sendPing(response: ServerResponse): void {
-  const headers = { ...apiHeaders(OWN_FACTS), "Cache-Control": "no-cache, no-store, must-revalidate", Pragma: "no-cache" };
+  const headers = { ...apiHeaders(FALLBACK_SERVER_INFO), "Cache-Control": "no-cache, no-store, must-revalidate", Pragma: "no-cache" };
   response.writeHead(200, { ...headers, "Content-Type": "text/plain; charset=utf-8", "Content-Length": 2 });
   response.end("OK");
 }
 
-/** Of `HEAD` the answer is that of `GET`, without its body. */
+/** Maps `HEAD` to `GET`, since both use the same handler. */
 function asGet(method: string): string {
   return method === "HEAD" ? "GET" : method;
 }

@@ -2,25 +2,28 @@ import type { Engine } from "../../lib/docker-client/index.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { parseWholeJson } from "../../lib/util/json-parse.ts";
 import type { EngineResponse } from "../../model/index.ts";
-import { answer, refusal } from "./answer.ts";
+import { engineApiResponse, engineApiError } from "./response.ts";
 import { START_TIMEOUT_MS } from "./limits.ts";
-import { clusterNetwork } from "./networks.ts";
-import type { EngineApiContext } from "./own.ts";
+import { findSwarmNetwork } from "./networks.ts";
+import type { EngineApiContext } from "./system-routes.ts";
 import type { Target } from "./target.ts";
 
-export function isStart(method: string, path: string): boolean {
+export function isContainerStart(method: string, path: string): boolean {
   return method === "POST" && /^\/containers\/[^/]+\/start$/.test(path);
 }
 
-/** Starts a container. The engine has no network of the cluster that is not attachable, and would say that there is none. */
+/**
+ * Starts a container. The engine reports a non-attachable swarm network as not found, so that error
+ * is replaced with Docker's "not manually attachable".
+ */
 export async function startContainer(context: EngineApiContext, engine: Engine, { path, query }: Pick<Target, "path" | "query">): Promise<EngineResponse> {
-  const said = await engine.call({ method: "POST", path: query === "" ? path : `${path}?${query}`, timeoutMs: START_TIMEOUT_MS });
-  const body: JsonValue | undefined = said.body.length === 0 ? undefined : parseWholeJson(said.body.toString("utf8"));
+  const response = await engine.call({ method: "POST", path: query === "" ? path : `${path}?${query}`, timeoutMs: START_TIMEOUT_MS });
+  const body: JsonValue | undefined = response.body.length === 0 ? undefined : parseWholeJson(response.body.toString("utf8"));
   const message = isJsonObject(body) ? String(body["message"]) : "";
-  // Where a task of this node uses the network, the engine has it, and is refused an address there.
-  const [, missing, refused] = /^network (\S+) not found$|^remote: network (\S+) not manually attachable$/.exec(message) ?? [];
-  const name = missing ?? refused;
-  if (name !== undefined && (refused !== undefined || (await clusterNetwork(context, name))?.["Attachable"] === false))
-    return refusal(403, `Could not attach to network ${name}: rpc error: code = PermissionDenied desc = network ${name} not manually attachable.`);
-  return answer(said.status, body);
+  // If a local task uses the network, the engine knows it but is denied an address on it.
+  const [, missing, denied] = /^network (\S+) not found$|^remote: network (\S+) not manually attachable$/.exec(message) ?? [];
+  const name = missing ?? denied;
+  if (name !== undefined && (denied !== undefined || (await findSwarmNetwork(context, name))?.["Attachable"] === false))
+    return engineApiError(403, `Could not attach to network ${name}: rpc error: code = PermissionDenied desc = network ${name} not manually attachable.`);
+  return engineApiResponse(response.status, body);
 }

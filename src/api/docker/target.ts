@@ -1,14 +1,14 @@
-/** What a request's line asks for. */
+/** A parsed Engine API request target. */
 export interface Target {
-  /** As the path begins with it, such as `1.41`; `undefined` where it does not. */
+  /** The version prefix of the path, such as `1.41`, or `undefined` if there is none. */
   readonly version: string | undefined;
-  /** Without the version, such as `/services/create`. */
+  /** The path without the version prefix, such as `/services/create`. */
   readonly path: string;
-  /** Without its question mark. */
+  /** The query string without the leading `?`. */
   readonly query: string;
 }
 
-export function targetOf(url: string): Target {
+export function parseEngineTarget(url: string): Target {
   const at = url.indexOf("?");
   const whole = at === -1 ? url : url.slice(0, at);
   const [, version, path = whole] = /^\/v([0-9.]+)(\/.*)$/.exec(whole) ?? [];

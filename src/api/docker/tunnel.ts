@@ -2,39 +2,44 @@ import { type IncomingMessage, STATUS_CODES } from "node:http";
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
 import type { EngineAddress } from "../../lib/docker-client/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
-import { faultAnswer } from "./faults.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { toEngineErrorResponse } from "./errors.ts";
 import { TOKEN_HEADER } from "./host-access.ts";
-import { placeOf } from "./pass.ts";
+import { toEngineConnectOptions } from "./proxy.ts";
 
 /**
- * Joins a client's connection with one to the engine, for requests that take the connection over (attach, exec, the sessions of a build). Bytes go both ways as
- * they are, each side as fast as the other reads, and may end one before the other: `echo x | docker run -i` sends its end and waits for the answer.
+ * Tunnels a hijacked connection (attach, exec or a build session) to the engine. Bytes are copied
+ * unchanged in both directions, with backpressure. Half-close is supported, because `echo x |
+ * docker run -i` closes its input and then waits for output.
  */
 export function tunnel(engine: EngineAddress, request: IncomingMessage, { socket, first }: { readonly socket: Duplex; readonly first: Buffer }): void {
-  const place = placeOf(engine);
-  const there = connect("socketPath" in place ? { path: place.socketPath, allowHalfOpen: true } : { ...place, allowHalfOpen: true, noDelay: true });
+  const target = toEngineConnectOptions(engine);
+  const upstream = connect("socketPath" in target ? { path: target.socketPath, allowHalfOpen: true } : { ...target, allowHalfOpen: true, noDelay: true });
   let reached = false;
-  there.once("connect", () => {
+  upstream.once("connect", () => {
     reached = true;
-    there.write(headText(request, closing), "latin1");
-    there.write(first);
-    socket.pipe(there);
-    there.pipe(socket);
+    upstream.write(serializeRequestHead(request, rewriteTunnelHeader), "latin1");
+    upstream.write(first);
+    socket.pipe(upstream);
+    upstream.pipe(socket);
   });
-  there.on("error", (error) => {
+  upstream.on("error", (error) => {
     if (reached) socket.destroy();
-    else refuse(socket, new KvorumError("unavailable", `Cannot reach the container engine of this node: ${messageOf(error)}`, { cause: error }));
+    else rejectUpgrade(socket, new KvorumError("unavailable", `Cannot reach the container engine of this node: ${getErrorMessage(error)}`, { cause: error }));
   });
-  socket.on("error", () => there.destroy());
-  // one that was cut takes the other along; after an orderly end there may be something on its way
+  socket.on("error", () => upstream.destroy());
+  // An abrupt close also closes the engine side. After a graceful close, data may still be in
+  // flight.
   socket.once("close", () => {
-    if (!socket.readableEnded || !socket.writableFinished) there.destroy();
+    if (!socket.readableEnded || !socket.writableFinished) upstream.destroy();
   });
 }
 
-/** The head of a request as it came, with other values where `change` gives them; what it makes `undefined` is left out. */
-export function headText({ method, url, rawHeaders }: IncomingMessage, change: (name: string, value: string) => string | undefined): string {
+/**
+ * Serializes a request head, mapping each header value through `change`. Headers mapped to
+ * `undefined` are omitted.
+ */
+export function serializeRequestHead({ method, url, rawHeaders }: IncomingMessage, change: (name: string, value: string) => string | undefined): string {
   let head = `${method} ${url} HTTP/1.1\r\n`;
   for (let at = 0; at < rawHeaders.length; at += 2) {
     const name = rawHeaders[at] ?? "";
@@ -44,15 +49,18 @@ export function headText({ method, url, rawHeaders }: IncomingMessage, change: (
   return `${head}\r\n`;
 }
 
-/** When the engine refuses the request, it shall end the connection: what comes next on it may be for somebody else. */
-function closing(name: string, value: string): string | undefined {
+/**
+ * Removes the token and adds `Connection: close`. If the engine rejects the upgrade, it must close
+ * the connection, because later requests on it may not be meant for the engine.
+ */
+function rewriteTunnelHeader(name: string, value: string): string | undefined {
   if (name.toLowerCase() === TOKEN_HEADER) return undefined;
   return name.toLowerCase() === "connection" ? `${value}, close` : value;
 }
 
-/** Refuses a request that would have taken its connection over. */
-export function refuse(socket: Duplex, error: unknown): void {
-  const { status, body } = faultAnswer(error);
+/** Rejects an upgrade request with an error response and closes the connection. */
+export function rejectUpgrade(socket: Duplex, error: unknown): void {
+  const { status, body } = toEngineErrorResponse(error);
   const text = `${JSON.stringify(body)}\n`;
   const head = `HTTP/1.1 ${status} ${STATUS_CODES[status] ?? ""}\r\nContent-Type: application/json\r\nContent-Length: ${Buffer.byteLength(text)}`;
   socket.end(`${head}\r\nConnection: close\r\n\r\n${text}`);

@@ -2,17 +2,17 @@ import { arch, cpus, hostname, release, totalmem } from "node:os";
 import type { JsonObject } from "../../lib/util/json.ts";
 import type { EngineResponse } from "../../model/index.ts";
 import { version } from "../../model/index.ts";
-import { answer, refusal } from "./answer.ts";
+import { engineApiResponse, engineApiError } from "./response.ts";
 import { API_VERSION, MIN_API_VERSION } from "./limits.ts";
-import type { ApiFacts } from "./node-engine.ts";
+import type { ApiServerInfo } from "./node-engine.ts";
 
-/** What is said of the API where no engine can be asked. */
-export const OWN_FACTS: ApiFacts = { version: API_VERSION, minVersion: MIN_API_VERSION, server: `Kvorum/${version}`, os: "linux", experimental: false };
+/** The server details to report when no engine is available. */
+export const FALLBACK_SERVER_INFO: ApiServerInfo = { version: API_VERSION, minVersion: MIN_API_VERSION, server: `Kvorum/${version}`, os: "linux", experimental: false };
 
 const ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", ia32: "386" };
 
-/** `GET /version` of a node whose engine is away, or that has none. */
-export function ownVersion(): JsonObject {
+/** Builds the `GET /version` response for a node without a reachable engine. */
+export function getFallbackVersion(): JsonObject {
   const facts = {
     Version: version,
     ApiVersion: API_VERSION,
@@ -28,8 +28,11 @@ export function ownVersion(): JsonObject {
   return { Platform: { Name: "Kvorum" }, Components: [{ Name: "Kvorum", Version, Details }], ...facts };
 }
 
-/** `GET /info` without its Swarm part. `warning` says why there is no more. */
-export function ownInfo(warning: string): JsonObject {
+/**
+ * Builds the `GET /info` response, except for `Swarm`, without an engine. `warning` explains why
+ * engine data is missing.
+ */
+export function getFallbackInfo(warning: string): JsonObject {
   return {
     ID: "",
     Containers: 0,
@@ -62,9 +65,12 @@ const EMPTY: Readonly<Record<string, unknown>> = {
   "/system/df": { LayersSize: 0, Images: [], Containers: [], Volumes: [], BuildCache: [], BuilderSize: 0 },
 };
 
-/** What a node without an engine answers to requests for one: its lists are empty, and there is nothing to work with. */
-export function withoutEngine(method: string, path: string): EngineResponse {
+/**
+ * Responds to an engine request on a node without an engine: lists are empty, and other requests
+ * fail with 503.
+ */
+export function respondWithoutEngine(method: string, path: string): EngineResponse {
   const body = EMPTY[path];
-  if (body !== undefined && (method === "GET" || method === "HEAD")) return answer(200, body);
-  return refusal(503, 'This node has no container engine. Start its agent with "-engine=unix:///var/run/docker.sock" to give it one.');
+  if (body !== undefined && (method === "GET" || method === "HEAD")) return engineApiResponse(200, body);
+  return engineApiError(503, 'This node has no container engine. Start its agent with "-engine=unix:///var/run/docker.sock" to give it one.');
 }

@@ -1,45 +1,48 @@
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { COMMANDS, type Group, type Leaf, type Missing } from "../commands.ts";
+import { COMMANDS, type CommandGroup, type LeafCommand, type UnimplementedCommand } from "../commands.ts";
 
-/** A word that may stand at the cursor. */
+/** A possible completion of the word at the cursor. */
 export interface Candidate {
   readonly word: string;
   readonly help: string;
 }
 
 const GLOBAL_FLAGS: readonly Candidate[] = [
-  { word: "-autocomplete-install", help: "Turns completion on in your shells" },
-  { word: "-autocomplete-uninstall", help: "Turns it off again" },
+  { word: "-autocomplete-install", help: "Installs shell completion" },
+  { word: "-autocomplete-uninstall", help: "Uninstalls shell completion" },
   { word: "-help", help: "Shows the commands" },
   { word: "-version", help: "Prints the version" },
 ];
 const HELP: Candidate = { word: "-help", help: "Shows the help" };
 
-/** What may stand at the end of a command line: commands, or the flags of one. None where only the user can know, such as names of keys and files. */
-export async function candidates(line: string): Promise<readonly Candidate[]> {
+/**
+ * Returns the commands or flags that can complete a command line. Does not complete arguments such
+ * as key or file names.
+ */
+export async function getCompletionCandidates(line: string): Promise<readonly Candidate[]> {
   const [, ...words] = line.trimStart().split(/\s+/);
   const current = words.pop() ?? "";
-  let commands: Readonly<Record<string, Leaf | Group | Missing>> = COMMANDS;
+  let commands: Readonly<Record<string, LeafCommand | CommandGroup | UnimplementedCommand>> = COMMANDS;
   for (const word of words) {
-    const found: Leaf | Group | Missing | undefined = Object.hasOwn(commands, word) ? commands[word] : undefined;
-    if (found?.kind === "command") return current.startsWith("-") ? matching(await flagsOf(found), current) : [];
+    const found: LeafCommand | CommandGroup | UnimplementedCommand | undefined = Object.hasOwn(commands, word) ? commands[word] : undefined;
+    if (found?.kind === "command") return current.startsWith("-") ? filterByPrefix(await getFlagCandidates(found), current) : [];
     if (found?.kind !== "group") return [];
     ({ commands } = found);
   }
-  if (current.startsWith("-")) return matching(commands === COMMANDS ? GLOBAL_FLAGS : [HELP], current);
+  if (current.startsWith("-")) return filterByPrefix(commands === COMMANDS ? GLOBAL_FLAGS : [HELP], current);
   const names = Object.entries(commands).map(([word, { synopsis }]) => ({ word, help: synopsis }));
-  return matching(names, current);
+  return filterByPrefix(names, current);
 }
 
-async function flagsOf({ load }: Leaf): Promise<readonly Candidate[]> {
+async function getFlagCandidates({ load }: LeafCommand): Promise<readonly Candidate[]> {
   const command = await load();
   const { flags = [] } = command;
   const api = "least" in command ? CLIENT_FLAGS : (command.api ?? []);
   return [...api, ...flags, { name: "help", help: HELP.help }].map(({ name, help }) => ({ word: `-${name}`, help }));
 }
 
-/** Sorted; two dashes are as good as one. */
-function matching(all: readonly Candidate[], start: string): readonly Candidate[] {
+/** Returns the sorted candidates with the specified prefix. Flags match with one or two dashes. */
+function filterByPrefix(all: readonly Candidate[], start: string): readonly Candidate[] {
   const dash = start.startsWith("--") ? "-" : "";
   return all
     .map(({ word, help }) => ({ word: dash + word, help }))

@@ -1,31 +1,34 @@
 import { existsSync } from "node:fs";
 import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { FileError, fileError } from "../../lib/util/file-error.ts";
+import { FileError, toFileError } from "../../lib/util/file-error.ts";
 import { bashScript, fishScript, zshLines } from "./scripts.ts";
 
 interface Shell {
-  /** Files or folders below the home folder that a user of this shell has; the first one that is there counts. */
-  readonly signs: readonly string[];
-  /** Where the text goes; the sign itself when not given. */
+  /**
+   * Paths under the home directory that indicate this shell is in use. The first existing path is
+   * used.
+   */
+  readonly markers: readonly string[];
+  /** File to write the completion script to. Defaults to the detected path. */
   readonly file?: string;
   readonly text: (program: string) => string;
-  /** What the text looks like, whatever the program's path. */
-  readonly ours: RegExp;
+  /** Matches an installed completion script, regardless of the executable's path. */
+  readonly installedPattern: RegExp;
 }
 
 const SHELLS: readonly Shell[] = [
-  { signs: [".bashrc", ".bash_profile", ".bash_login", ".profile"], text: bashScript, ours: /^complete .* kvorum\n/m },
-  { signs: [".zshrc"], text: zshLines, ours: /^autoload -U \+X bashcompinit && bashcompinit\ncomplete .* kvorum\n/m },
-  { signs: [".config/fish"], file: ".config/fish/completions/kvorum.fish", text: fishScript, ours: /^[\s\S]+$/ },
+  { markers: [".bashrc", ".bash_profile", ".bash_login", ".profile"], text: bashScript, installedPattern: /^complete .* kvorum\n/m },
+  { markers: [".zshrc"], text: zshLines, installedPattern: /^autoload -U \+X bashcompinit && bashcompinit\ncomplete .* kvorum\n/m },
+  { markers: [".config/fish"], file: ".config/fish/completions/kvorum.fish", text: fishScript, installedPattern: /^[\s\S]+$/ },
 ];
 
 /**
- * Has the shells of this user complete the commands of `program`, as Consul's `-autocomplete-install` does. Gives the files that were changed. Rejects with
- * `FileError`, also when there was nothing to change.
+ * Installs completion for `program` in the user's shells, like Consul's `-autocomplete-install`,
+ * and returns the changed files. Rejects with `FileError` on failure or if it is already installed.
  */
 export async function installCompletion(home: string, program: string): Promise<readonly string[]> {
-  const changed = await change(home, ({ text, ours }, before) => {
+  const changed = await editShellConfigs(home, ({ text, installedPattern: ours }, before) => {
     if (ours.test(before)) return before;
     return `${before}${before === "" || before.endsWith("\n") ? "" : "\n"}${text(program)}`;
   });
@@ -33,20 +36,20 @@ export async function installCompletion(home: string, program: string): Promise<
   return changed;
 }
 
-/** Takes back what `installCompletion` did. */
+/** Reverts `installCompletion` and returns the changed files. */
 export async function uninstallCompletion(home: string): Promise<readonly string[]> {
-  const changed = await change(home, ({ ours }, before) => before.replace(ours, ""));
+  const changed = await editShellConfigs(home, ({ installedPattern: ours }, before) => before.replace(ours, ""));
   if (changed.length === 0) throw new FileError("Completion is not on");
   return changed;
 }
 
-async function change(home: string, edit: (shell: Shell, before: string) => string): Promise<readonly string[]> {
+async function editShellConfigs(home: string, edit: (shell: Shell, before: string) => string): Promise<readonly string[]> {
   const changed: string[] = [];
   const found = SHELLS.flatMap((shell) => {
-    const sign = shell.signs.find((name) => existsSync(join(home, name)));
-    return sign === undefined ? [] : [{ shell, path: join(home, shell.file ?? sign) }];
+    const marker = shell.markers.find((name) => existsSync(join(home, name)));
+    return marker === undefined ? [] : [{ shell, path: join(home, shell.file ?? marker) }];
   });
-  if (found.length === 0) throw new FileError(`Found no settings of bash, zsh or fish in ${home}`);
+  if (found.length === 0) throw new FileError(`No bash, zsh or fish configuration found in ${home}`);
   for (const { shell, path } of found) {
     try {
       const before = existsSync(path) ? await readFile(path, "utf8") : "";
@@ -56,7 +59,7 @@ async function change(home: string, edit: (shell: Shell, before: string) => stri
       await (after === "" && shell.file !== undefined ? rm(path) : writeFile(path, after));
       changed.push(path);
     } catch (error) {
-      throw fileError(error, "open", path);
+      throw toFileError(error, "open", path);
     }
   }
   return changed;

@@ -1,25 +1,26 @@
 /**
- * How shells ask a program for completions: they run it with the line in `COMP_LINE`, as bash's `complete -C` does, and take a word a line. With
- * `KVORUM_COMP_HELP` set each word has its help behind a tab, which zsh and fish show.
+ * Returns the bash completion script. Each shell runs the program with the command line in
+ * `COMP_LINE`, like bash's `complete -C`, and reads one candidate per line. If `KVORUM_COMP_HELP`
+ * is set, each candidate is followed by a tab and its description, which zsh and fish display.
  */
-export const bashScript = (program: string): string => `complete -o default -C ${quoted(program)} kvorum\n`;
+export const bashScript = (program: string): string => `complete -o default -C ${quotePath(program)} kvorum\n`;
 
-/** For `.zshrc`. */
-export const zshLines = (program: string): string => `autoload -U +X bashcompinit && bashcompinit\ncomplete -o default -C ${quoted(program)} kvorum\n`;
+/** Returns the lines to add to `.zshrc`. */
+export const zshLines = (program: string): string => `autoload -U +X bashcompinit && bashcompinit\ncomplete -o default -C ${quotePath(program)} kvorum\n`;
 
-/** For a folder of zsh's functions, as `_kvorum`. */
+/** Returns the `_kvorum` script for zsh's function directory. */
 export const zshScript = (program: string): string => `#compdef kvorum
 local -a found
-found=("\${(@f)$(COMP_LINE=$LBUFFER KVORUM_COMP_HELP=1 ${quoted(program)})}")
+found=("\${(@f)$(COMP_LINE=$LBUFFER KVORUM_COMP_HELP=1 ${quotePath(program)})}")
 found=("\${(@)found//$'\\t'/:}")
 [[ -n $found ]] && _describe kvorum found || _files
 `;
 
-/** For fish's folder of completions. */
+/** Returns the script for fish's completions directory. */
 export const fishScript = (program: string): string => `function __kvorum_complete
     set -lx COMP_LINE (commandline -cp)
     set -lx KVORUM_COMP_HELP 1
-    set -l found (${quoted(program)})
+    set -l found (${quotePath(program)})
     if set -q found[1]
         printf '%s\\n' $found
     else
@@ -29,7 +30,7 @@ end
 complete -c kvorum -f -a "(__kvorum_complete)"
 `;
 
-/** A path as all shells read it. */
-function quoted(path: string): string {
+/** Quotes a path for bash, zsh and fish. */
+function quotePath(path: string): string {
   return /^[\w./@%+-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`;
 }

@@ -3,7 +3,7 @@ import { FileError } from "../../lib/util/file-error.ts";
 import type { Terminal } from "../command.ts";
 import { installCompletion, uninstallCompletion } from "./install.ts";
 
-/** Runs `-autocomplete-install` and `-autocomplete-uninstall`. Gives the exit code. */
+/** Runs `-autocomplete-install` or `-autocomplete-uninstall` and returns the exit code. */
 export async function switchCompletion(on: boolean, terminal: Terminal): Promise<number> {
   const home = terminal.env["HOME"] || homedir();
   try {

@@ -6,20 +6,20 @@ import {
   diskFiles,
   type FlagValues,
   loadConfig,
-  type Override,
-  OWN_FLAGS,
+  type ConfigOverride,
+  KVORUM_AGENT_FLAGS,
   type RuntimeConfig,
   thisHost,
 } from "../../daemon/config/index.ts";
 import { type AgentProcess, startAgentProcess } from "../../daemon/lifecycle/index.ts";
 import { consulVersion, metricOptions, StartupAbortedError, type StopReason, version } from "../../daemon/roles/index.ts";
-import { describeProcess, dumpMetricsOnSignal, realPlatform } from "../../lib/platform/index.ts";
+import { describeProcess, dumpMetricsOnSignal, createRealPlatform } from "../../lib/platform/index.ts";
 import { unreachable } from "../../lib/util/assert.ts";
-import { messageOf } from "../../lib/util/errors.ts";
-import { FileError, fileError } from "../../lib/util/file-error.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
+import { FileError, toFileError } from "../../lib/util/file-error.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { AgentFiles } from "../agent-files.ts";
-import { banner, suggestions } from "../agent-output.ts";
+import { formatBanner, formatDevSuggestions } from "../agent-output.ts";
 import { openAuditLog } from "../audit-log.ts";
 import type { Command, Terminal } from "../command.ts";
 import type { FlagSpec, Flags } from "../flags.ts";
@@ -29,8 +29,8 @@ import { ServiceManager } from "../service-manager.ts";
 import { ShutdownDeadline } from "../shutdown-deadline.ts";
 import { StartupSignals } from "../startup-signals.ts";
 
-/** The flags of `agent` as the command line reads them; `validate` and the help take them from here too. */
-export const AGENT_FLAG_SPECS: readonly FlagSpec[] = [...AGENT_FLAGS, ...OWN_FLAGS].map(({ name, kind, help }) => ({
+/** Flag definitions for the `agent` command. Also used by `validate` and the help text. */
+export const AGENT_FLAG_SPECS: readonly FlagSpec[] = [...AGENT_FLAGS, ...KVORUM_AGENT_FLAGS].map(({ name, kind, help }) => ({
   name,
   help,
   kind: kind === "pairs" ? ("strings" as const) : kind,
@@ -41,9 +41,9 @@ export const AGENT_FLAG_SPECS: readonly FlagSpec[] = [...AGENT_FLAGS, ...OWN_FLA
 
 export const agent: Command = {
   usage: "agent [options]",
-  help: "Starts an agent and runs until it is interrupted. A server keeps a copy of the store and takes part in its elections.",
+  help: "Starts an agent and runs until interrupted. In server mode, the agent replicates the store and takes part in leader elections.",
   flags: AGENT_FLAG_SPECS,
-  flagFault: (message) => `==> error parsing flags: ${message}`,
+  formatFlagError: (message) => `==> error parsing flags: ${message}`,
   run: (flags, terminal) => runAgent(flags, withErrorPriority(terminal)),
 };
 
@@ -52,7 +52,7 @@ async function runAgent(flags: Flags, terminal: Terminal): Promise<number> {
     terminal.error(`==> Unexpected extra arguments: [${flags.rest.join(" ")}]`);
     return 1;
   }
-  const read = (override?: Override): Promise<RuntimeConfig> => loadConfig({ flags: configFlags(flags), files: diskFiles, host: thisHost, override });
+  const read = (override?: ConfigOverride): Promise<RuntimeConfig> => loadConfig({ flags: toConfigFlags(flags), files: diskFiles, host: thisHost, override });
   let config: RuntimeConfig;
   try {
     config = await read();
@@ -67,20 +67,20 @@ async function runAgent(flags: Flags, terminal: Terminal): Promise<number> {
   return code;
 }
 
-interface Serving {
+interface ServeOptions {
   readonly config: RuntimeConfig;
-  readonly read: (override?: Override) => Promise<RuntimeConfig>;
+  readonly read: (override?: ConfigOverride) => Promise<RuntimeConfig>;
   readonly terminal: Terminal;
   readonly deadline: ShutdownDeadline;
 }
 
-async function serve({ config, read, terminal, deadline }: Serving): Promise<number> {
+async function serve({ config, read, terminal, deadline }: ServeOptions): Promise<number> {
   terminal.print("==> Starting Kvorum agent...");
-  await using scope = new Scope((name, error) => terminal.error(`==> ${name}: ${messageOf(error)}`));
+  await using scope = new Scope((name, error) => terminal.error(`==> ${name}: ${getErrorMessage(error)}`));
   const log = new LogOutput(terminal, config.log);
   scope.defer(() => log.close());
   if (config.log.syslog) await log.openSyslog(config.log.syslogFacility);
-  const platform = realPlatform(scope, {
+  const platform = createRealPlatform(scope, {
     log: { level: config.log.level, json: config.log.json, write: log.write },
     audit: openAuditLog(config.audit, scope, (text) => terminal.error(text)),
     metrics: metricOptions(config),
@@ -88,7 +88,7 @@ async function serve({ config, read, terminal, deadline }: Serving): Promise<num
   scope.use(dumpMetricsOnSignal(platform.metricsView, (text) => terminal.error(text.trimEnd())));
   for (const warning of config.warnings) platform.log.logger.warn(warning);
   const manager = new ServiceManager(process.env, (error) =>
-    platform.log.logger.warn("Cannot tell systemd how the agent is doing", { error: messageOf(error) }),
+    platform.log.logger.warn("Failed to notify systemd of the agent's status", { error: getErrorMessage(error) }),
   );
   const onStopping = (): void => {
     deadline.start();
@@ -123,23 +123,25 @@ async function serve({ config, read, terminal, deadline }: Serving): Promise<num
     await writePid(config.pidFile, scope);
   } catch (error) {
     log.release();
-    if (error instanceof StartupAbortedError) return exitCode(error.reason);
-    terminal.error(`==> Error starting agent: ${messageOf(error)}`);
+    if (error instanceof StartupAbortedError) return getExitCode(error.reason);
+    terminal.error(`==> Error starting agent: ${getErrorMessage(error)}`);
     return 1;
   }
-  terminal.print(banner(running.agent, { version, compatVersion: consulVersion }));
+  terminal.print(formatBanner(running.agent, { version, compatVersion: consulVersion }));
   terminal.print("==> Log data will now stream in as it occurs:\n");
   log.release();
   terminal.print("==> Kvorum agent running!");
   manager.ready();
-  // On a busy machine a collection would wait for its helper threads. Not before now: with this option V8 refuses the code that the build has compiled.
+  // On a busy machine, parallel garbage collection stalls waiting for its helper threads. Set the
+  // flag only after startup, because it makes V8 reject the code cache from the build.
   setFlagsFromString("--no-parallel-scavenge");
-  if (config.devMode && terminal.env["npm_lifecycle_event"] === "start") terminal.print(suggestions(running.agent.httpAddresses[0] ?? "127.0.0.1:8500"));
+  if (config.devMode && terminal.env["npm_lifecycle_event"] === "start") terminal.print(formatDevSuggestions(running.agent.httpAddresses[0] ?? "127.0.0.1:8500"));
   const reason = await running.stopped;
-  platform.signals.onSignal(() => undefined); // what is left to do is done in no time, and must not be cut short
+  // Ignore further signals: the remaining cleanup is brief and must not be interrupted.
+  platform.signals.onSignal(() => undefined);
   onStopping();
   await manager.done;
-  return exitCode(reason);
+  return getExitCode(reason);
 }
 
 async function writePid(path: string, scope: Scope): Promise<void> {
@@ -147,16 +149,20 @@ async function writePid(path: string, scope: Scope): Promise<void> {
   try {
     await writeFile(path, String(process.pid));
   } catch (error) {
-    throw fileError(error, "open", path);
+    throw toFileError(error, "open", path);
   }
   scope.defer(async () => {
     const owner = await readFile(path, "utf8").catch(() => "");
-    if (owner === String(process.pid)) await rm(path, { force: true }); // else another agent has it now
+    // Otherwise another agent now owns the file.
+    if (owner === String(process.pid)) await rm(path, { force: true });
   });
 }
 
-/** 0 for every orderly end: systemd and Docker take others for failures. Consul gives 1 when a signal ends an agent that does not leave. */
-function exitCode(reason: StopReason): number {
+/**
+ * Returns 0 for any graceful shutdown, because systemd and Docker treat other codes as failures.
+ * Consul returns 1 when a signal stops an agent that does not leave the cluster.
+ */
+function getExitCode(reason: StopReason): number {
   switch (reason) {
     case "asked":
     case "left":
@@ -172,8 +178,8 @@ function exitCode(reason: StopReason): number {
   }
 }
 
-/** Flags as the configuration room takes them. */
-export function configFlags(flags: Flags): FlagValues {
+/** Converts parsed flags to the input of the configuration loader. */
+export function toConfigFlags(flags: Flags): FlagValues {
   const values = new Map<string, string | number | boolean | readonly string[]>();
   for (const [name, value] of flags.values) if (typeof value !== "bigint") values.set(name, value);
   return values;

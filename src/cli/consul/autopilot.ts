@@ -1,14 +1,14 @@
 import { formatDuration } from "../../lib/util/duration.ts";
 import { isJsonObject, type JsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { asking, refused, told } from "../asking.ts";
+import { withApiClient, failCommand, reportCommandError } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
 import type { FlagSpec, Flags } from "../flags.ts";
 
 const PATH = "/v1/operator/autopilot/configuration";
-const QUERY_FAULT = "Error querying Autopilot configuration";
+const QUERY_ERROR_PREFIX = "Error querying Autopilot configuration";
 
-/** Flag → member of the API's object, in the order in which they are shown. */
+/** Maps flags to fields of the API object, in display order. */
 const SETTINGS: readonly { readonly member: string; readonly flag: FlagSpec }[] = [
   {
     member: "CleanupDeadServers",
@@ -16,17 +16,17 @@ const SETTINGS: readonly { readonly member: string; readonly flag: FlagSpec }[] 
   },
   {
     member: "LastContactThreshold",
-    flag: full("last-contact-threshold", "duration", "200ms", "A server that has not heard from the leader for this long is unhealthy."),
+    flag: full("last-contact-threshold", "duration", "200ms", "Maximum time without contact with the leader before a server is considered unhealthy."),
   },
-  { member: "MaxTrailingLogs", flag: full("max-trailing-logs", "uint", "value", "A server that is more log entries behind the leader is unhealthy.") },
-  { member: "MinQuorum", flag: full("min-quorum", "uint", "value", "Failed servers are removed only while at least this many remain.") },
-  { member: "ServerStabilizationTime", flag: full("server-stabilization-time", "duration", "10s", "How long a new server must be healthy before it votes.") },
-  { member: "RedundancyZoneTag", flag: full("redundancy-zone-tag", "string", "value", "Belongs to Consul Enterprise. Stored, without effect.") },
+  { member: "MaxTrailingLogs", flag: full("max-trailing-logs", "uint", "value", "Maximum number of log entries a server may trail the leader before it is considered unhealthy.") },
+  { member: "MinQuorum", flag: full("min-quorum", "uint", "value", "Minimum number of servers to keep when removing failed servers.") },
+  { member: "ServerStabilizationTime", flag: full("server-stabilization-time", "duration", "10s", "How long a new server must be healthy before it becomes a voter.") },
+  { member: "RedundancyZoneTag", flag: full("redundancy-zone-tag", "string", "value", "Consul Enterprise setting. It is stored but has no effect.") },
   {
     member: "DisableUpgradeMigration",
-    flag: full("disable-upgrade-migration", "boolValue", "true|false", "Belongs to Consul Enterprise. Stored, without effect."),
+    flag: full("disable-upgrade-migration", "boolValue", "true|false", "Consul Enterprise setting. It is stored but has no effect."),
   },
-  { member: "UpgradeVersionTag", flag: full("upgrade-version-tag", "string", "value", "Belongs to Consul Enterprise. Stored, without effect.") },
+  { member: "UpgradeVersionTag", flag: full("upgrade-version-tag", "string", "value", "Consul Enterprise setting. It is stored but has no effect.") },
 ];
 
 function full(name: string, kind: FlagSpec["kind"], value: string, help: string): FlagSpec {
@@ -38,7 +38,7 @@ export const getConfig: Command = {
   help: "Shows autopilot's settings.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   run: (flags, terminal) =>
-    asking({ flags, terminal, fault: QUERY_FAULT }, async (client) => {
+    withApiClient({ flags, terminal, fault: QUERY_ERROR_PREFIX }, async (client) => {
       const config = await client.json("GET", PATH, { query: client.readQuery });
       for (const { member, flag } of SETTINGS) {
         const value = isJsonObject(config) ? config[member] : undefined;
@@ -50,29 +50,29 @@ export const getConfig: Command = {
 
 export const setConfig: Command = {
   usage: "operator autopilot set-config [options]",
-  help: "Changes the given settings of autopilot.",
+  help: "Updates the specified autopilot settings.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: SETTINGS.map(({ flag }) => flag),
   run: (flags, terminal) =>
-    asking({ flags, terminal, fault: QUERY_FAULT }, async (client) => {
+    withApiClient({ flags, terminal, fault: QUERY_ERROR_PREFIX }, async (client) => {
       const config = await client.json("GET", PATH);
-      if (!isJsonObject(config)) return refused(terminal, `${QUERY_FAULT}: not an object`);
+      if (!isJsonObject(config)) return failCommand(terminal, `${QUERY_ERROR_PREFIX}: not an object`);
       try {
-        const answer = await client.ask("PUT", PATH, { query: { cas: String(config["ModifyIndex"] ?? 0) }, body: writeJson(changed(config, flags)) });
-        if (!answer.body.toString().includes("true")) return refused(terminal, "Configuration could not be atomically updated, please try again");
+        const response = await client.ask("PUT", PATH, { query: { cas: String(config["ModifyIndex"] ?? 0) }, body: writeJson(applyFlags(config, flags)) });
+        if (!response.body.toString().includes("true")) return failCommand(terminal, "Configuration could not be atomically updated, please try again");
       } catch (error) {
-        return told(error, "Error setting Autopilot configuration", terminal);
+        return reportCommandError(error, "Error setting Autopilot configuration", terminal);
       }
       terminal.print("Configuration updated!");
       return 0;
     }),
 };
 
-function changed(config: JsonObject, flags: Flags): JsonObject {
-  const given = SETTINGS.flatMap(({ member, flag }): [string, JsonValue][] => {
+function applyFlags(config: JsonObject, flags: Flags): JsonObject {
+  const overrides = SETTINGS.flatMap(({ member, flag }): [string, JsonValue][] => {
     const value = flags.values.get(flag.name);
     if (value === undefined || typeof value === "object") return [];
     return [[member, typeof value === "bigint" ? (flag.kind === "duration" ? formatDuration(value) : Number(value)) : value]];
   });
-  return { ...config, ...Object.fromEntries(given) };
+  return { ...config, ...Object.fromEntries(overrides) };
 }

@@ -1,18 +1,18 @@
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { asking } from "../asking.ts";
+import { withApiClient } from "../command-helpers.ts";
 import type { Command, Terminal } from "../command.ts";
 import type { FlagSpec } from "../flags.ts";
-import { nodeMetaOf } from "../pairs.ts";
-import { columns } from "../table.ts";
+import { parseNodeMetaFlag } from "../pairs.ts";
+import { formatColumns } from "../table.ts";
 
 const API: readonly FlagSpec[] = [...CLIENT_FLAGS, ...SERVER_FLAGS];
-const OWN: readonly FlagSpec[] = [
-  { name: "detailed", kind: "bool", help: "Prints whole ids, all addresses and the metadata." },
-  { name: "filter", kind: "string", help: "Only nodes that match this filter expression." },
-  { name: "near", kind: "string", help: "Sorts by distance from this node; _agent is the agent's own." },
-  { name: "node-meta", kind: "strings", value: "key=value", help: "Only nodes with this metadata. May be given several times." },
-  { name: "service", kind: "string", value: "id or name", help: "Only nodes that have this service." },
+const COMMAND_FLAGS: readonly FlagSpec[] = [
+  { name: "detailed", kind: "bool", help: "Prints full node IDs, tagged addresses and metadata." },
+  { name: "filter", kind: "string", help: "Lists only nodes that match this filter expression." },
+  { name: "near", kind: "string", help: "Sorts by estimated round-trip time from this node. Use _agent for the agent's node." },
+  { name: "node-meta", kind: "strings", value: "key=value", help: "Lists only nodes with this metadata. May be specified multiple times." },
+  { name: "service", kind: "string", value: "id or name", help: "Lists only nodes that provide this service." },
 ];
 
 export const catalogNodes: Command = {
@@ -24,47 +24,47 @@ export const catalogNodes: Command = {
     $ kvorum catalog nodes -service=web -near=_agent
     $ kvorum catalog nodes -node-meta=rack=7`,
   api: API,
-  flags: OWN,
+  flags: COMMAND_FLAGS,
   async run(flags, terminal) {
-    const meta = nodeMetaOf(flags, [...API, ...OWN], terminal);
+    const meta = parseNodeMetaFlag(flags, [...API, ...COMMAND_FLAGS], terminal);
     if (typeof meta === "number") return meta;
     const service = flags.string("service");
-    return asking({ flags, terminal, fault: "Error listing nodes" }, async (client) => {
+    return withApiClient({ flags, terminal, fault: "Error listing nodes" }, async (client) => {
       const query = {
         ...client.readQuery,
         near: flags.string("near") || undefined,
         filter: flags.string("filter") || undefined,
         "node-meta": meta,
       };
-      const answer = await client.json("GET", service === "" ? "/v1/catalog/nodes" : `/v1/catalog/service/${encodeURIComponent(service)}`, { query });
-      show((isJsonArray(answer) ? answer : []).filter(isJsonObject), flags.bool("detailed"), terminal);
+      const response = await client.json("GET", service === "" ? "/v1/catalog/nodes" : `/v1/catalog/service/${encodeURIComponent(service)}`, { query });
+      printNodes((isJsonArray(response) ? response : []).filter(isJsonObject), flags.bool("detailed"), terminal);
       return 0;
     });
   },
 };
 
-/** Nodes, or instances of a service with the nodes that they run on. */
-function show(nodes: readonly JsonObject[], detailed: boolean, terminal: Terminal): void {
+/** Prints a table of nodes, or of the nodes on which service instances run. */
+function printNodes(nodes: readonly JsonObject[], detailed: boolean, terminal: Terminal): void {
   if (nodes.length === 0) {
     terminal.error("No nodes match the given query - try expanding your search.");
     return;
   }
   const head = ["Node", "ID", "Address", "DC", ...(detailed ? ["TaggedAddresses", "Meta"] : [])];
   const rows = nodes.map(({ Node: node, ID: id, Address: address, Datacenter: datacenter, TaggedAddresses: tagged, Meta: meta, NodeMeta: ofInstance }) => {
-    const shownId = detailed ? text(id) : (text(id).split("-")[0] ?? "");
-    return [text(node), shownId, text(address), text(datacenter), ...(detailed ? [listed(tagged), listed(ofInstance ?? meta)] : [])];
+    const shownId = detailed ? toText(id) : (toText(id).split("-")[0] ?? "");
+    return [toText(node), shownId, toText(address), toText(datacenter), ...(detailed ? [formatPairs(tagged), formatPairs(ofInstance ?? meta)] : [])];
   });
-  terminal.print(columns([head, ...rows]));
+  terminal.print(formatColumns([head, ...rows]));
 }
 
-function listed(map: JsonValue | undefined): string {
+function formatPairs(map: JsonValue | undefined): string {
   if (!isJsonObject(map)) return "";
   return Object.entries(map)
-    .map(([key, value]) => `${key}=${text(value)}`)
+    .map(([key, value]) => `${key}=${toText(value)}`)
     .sort()
     .join(", ");
 }
 
-function text(value: JsonValue | undefined): string {
+function toText(value: JsonValue | undefined): string {
   return typeof value === "string" ? value : "";
 }

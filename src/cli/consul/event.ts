@@ -1,28 +1,27 @@
 import { isJsonObject } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { asking, refused, told } from "../asking.ts";
+import { withApiClient, failCommand, reportCommandError } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
-import { patternFault } from "../pattern-fault.ts";
-import { refusedWithHelp } from "../usage-fault.ts";
+import { validateEventFilters } from "../event-filters.ts";
+import { failWithUsage } from "../usage-error.ts";
 
 export const fireEvent: Command = {
   usage: "event [options] [payload]",
-  help: `Sends an event, a short message, to the agents of a datacenter. It travels by gossip, and delivery is not guaranteed. An event has a
-name and may have a payload.`,
+  help: "Fires a custom event to the agents of a datacenter. An event has a name and an optional payload. It is sent by gossip,\nso delivery is not guaranteed.",
   api: CLIENT_FLAGS,
   flags: [
     { name: "name", kind: "string", help: "Name of the event." },
-    { name: "node", kind: "string", help: "Only nodes whose name matches this regular expression." },
-    { name: "service", kind: "string", help: "Only nodes with a service whose name matches this regular expression." },
-    { name: "tag", kind: "string", help: "Only nodes whose service has a tag that matches this regular expression. Needs -service." },
+    { name: "node", kind: "string", help: "Regular expression to filter by node name." },
+    { name: "service", kind: "string", help: "Regular expression to filter by service name." },
+    { name: "tag", kind: "string", help: "Regular expression to filter by service tag. Requires -service." },
   ],
   async run(flags, terminal) {
     const name = flags.string("name");
-    if (name === "") return refusedWithHelp(terminal, fireEvent, "Event name must be specified");
-    const fault = patternFault(flags);
-    if (fault !== undefined) return refused(terminal, fault);
-    if (flags.rest.length > 1) return refusedWithHelp(terminal, fireEvent, "Too many command line arguments.");
-    return asking({ flags, terminal, fault: "Error querying Consul agent" }, async (client) => {
+    if (name === "") return failWithUsage(terminal, fireEvent, "Event name must be specified");
+    const fault = validateEventFilters(flags);
+    if (fault !== undefined) return failCommand(terminal, fault);
+    if (flags.rest.length > 1) return failWithUsage(terminal, fireEvent, "Too many command line arguments.");
+    return withApiClient({ flags, terminal, fault: "Error querying Consul agent" }, async (client) => {
       await client.ask("GET", "/v1/agent/self");
       try {
         const query = Object.fromEntries(["node", "service", "tag"].map((filter) => [filter, flags.string(filter) || undefined]));
@@ -31,7 +30,7 @@ name and may have a payload.`,
         terminal.print(`Event ID: ${isJsonObject(fired) ? String(fired["ID"]) : ""}`);
         return 0;
       } catch (error) {
-        return told(error, "Error firing event", terminal);
+        return reportCommandError(error, "Error firing event", terminal);
       }
     });
   },

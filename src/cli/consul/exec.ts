@@ -1,15 +1,15 @@
-import { type Client, KeptSession, KvClient, pause } from "../../api/client/index.ts";
+import { type Client, RenewingSession, KvClient, pause } from "../../api/client/index.ts";
 import { durationToMs } from "../../lib/util/duration.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, writeJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { asking, refused, told } from "../asking.ts";
+import { withApiClient, failCommand, reportCommandError } from "../command-helpers.ts";
 import type { Command, Terminal } from "../command.ts";
 import type { FlagSpec, Flags } from "../flags.ts";
-import { patternFault } from "../pattern-fault.ts";
-import { refusedWithHelp } from "../usage-fault.ts";
+import { validateEventFilters } from "../event-filters.ts";
+import { failWithUsage } from "../usage-error.ts";
 import { JobProgress } from "./exec/progress.ts";
-import { jobResults } from "./exec/results.ts";
+import { watchJobResults } from "./exec/results.ts";
 
 const NS_PER_MS = 1_000_000n;
 const DEFAULT_WAIT_NS = 2_000n * NS_PER_MS;
@@ -18,18 +18,18 @@ const DEFAULT_REPLICATION_NS = 200n * NS_PER_MS;
 const EVENT = "_rexec";
 
 const FLAGS: readonly FlagSpec[] = [
-  { name: "node", kind: "string", help: "Only nodes whose name matches this regular expression." },
-  { name: "prefix", kind: "string", help: "Prefix of the keys that carry the job and the answers; _rexec when not given." },
-  { name: "service", kind: "string", help: "Only nodes with a service whose name matches this regular expression." },
-  { name: "shell", kind: "bool", help: "Runs the command in a shell on each node. On by default." },
-  { name: "tag", kind: "string", help: "Only nodes whose service has a tag that matches this regular expression. Needs -service." },
-  { name: "verbose", kind: "bool", help: "Reports each step, and when nodes accept the job and are still running it." },
+  { name: "node", kind: "string", help: "Regular expression to filter by node name." },
+  { name: "prefix", kind: "string", help: "Key prefix under which the job and its results are stored. Defaults to _rexec." },
+  { name: "service", kind: "string", help: "Regular expression to filter by service name." },
+  { name: "shell", kind: "bool", help: "Runs the command in a shell on each node. Enabled by default." },
+  { name: "tag", kind: "string", help: "Regular expression to filter by service tag. Requires -service." },
+  { name: "verbose", kind: "bool", help: "Prints each step, including acknowledgments and heartbeats from nodes." },
   {
     name: "wait",
     kind: "duration",
-    help: "Time without output after which the command counts as finished; twice that while nodes are still running it. 2s when not given.",
+    help: "How long to wait without output before the job is considered finished. Doubled while nodes are still running it. Defaults to 2s.",
   },
-  { name: "wait-repl", kind: "duration", help: "Time for the job to reach all servers before the nodes are told of it. 200ms when not given." },
+  { name: "wait-repl", kind: "duration", help: "How long to wait for the job to replicate to all servers before notifying the nodes. Defaults to 200ms." },
 ];
 
 export const exec: Command = {
@@ -44,16 +44,16 @@ Exits with 2 if the command failed on a node, or a node that accepted it did not
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: FLAGS,
   async run(flags, terminal) {
-    const job = await jobOf(flags, terminal);
+    const job = await buildJob(flags, terminal);
     if (typeof job === "number") return job;
-    return asking({ flags, terminal, fault: "Error querying Consul agent" }, async (client) => {
+    return withApiClient({ flags, terminal, fault: "Error querying Consul agent" }, async (client) => {
       const self = await client.json("GET", "/v1/agent/self");
-      return new ExecRun(client, { flags, terminal, job, self: configOf(self) }).run();
+      return new ExecRun(client, { flags, terminal, job, self: parseAgentIdentity(self) }).run();
     });
   },
 };
 
-/** What the agents are to do; Wait in nanoseconds. */
+/** The job specification that agents execute. `Wait` is in nanoseconds. */
 interface Job {
   readonly Command: string;
   readonly Args: readonly string[] | null;
@@ -61,16 +61,19 @@ interface Job {
   readonly Wait: bigint;
 }
 
-/** The job that flags and standard input describe, or an exit code when they cannot be meant, which is told. */
-async function jobOf(flags: Flags, terminal: Terminal): Promise<Job | number> {
+/**
+ * Builds the job from flags and standard input. If they are invalid, prints an error and returns an
+ * exit code.
+ */
+async function buildJob(flags: Flags, terminal: Terminal): Promise<Job | number> {
   const shell = flags.bool("shell", true);
   const line = flags.rest.join(" ");
   const fromInput = line === "-";
-  if (fromInput && !shell) return refused(terminal, "Cannot configure -shell=false when reading from stdin");
+  if (fromInput && !shell) return failCommand(terminal, "Cannot configure -shell=false when reading from stdin");
   const script = fromInput ? await terminal.input() : Buffer.alloc(0);
-  if (line === "" || (fromInput && script.length === 0)) return refusedWithHelp(terminal, exec, "Must specify a command to execute");
-  const fault = patternFault(flags);
-  if (fault !== undefined) return refused(terminal, fault);
+  if (line === "" || (fromInput && script.length === 0)) return failWithUsage(terminal, exec, "Must specify a command to execute");
+  const fault = validateEventFilters(flags);
+  if (fault !== undefined) return failCommand(terminal, fault);
   return {
     Command: shell && !fromInput ? line : "",
     Args: shell ? null : flags.rest,
@@ -79,111 +82,115 @@ async function jobOf(flags: Flags, terminal: Terminal): Promise<Job | number> {
   };
 }
 
-interface Asked {
+interface ExecOptions {
   readonly flags: Flags;
   readonly terminal: Terminal;
   readonly job: Job;
-  /** The agent that is asked. */
+  /** The agent that the CLI is connected to. */
   readonly self: { readonly node: string; readonly datacenter: string };
 }
 
 class ExecRun {
   readonly #client: Client;
-  readonly #asked: Asked;
+  readonly #options: ExecOptions;
   readonly #kv: KvClient;
   readonly #stop = new AbortController();
 
-  constructor(client: Client, asked: Asked) {
+  constructor(client: Client, options: ExecOptions) {
     this.#client = client;
-    this.#asked = asked;
+    this.#options = options;
     this.#kv = new KvClient(client);
   }
 
   async run(): Promise<number> {
-    const { terminal } = this.#asked;
+    const { terminal } = this.#options;
     using _ = terminal.onInterrupt(() => this.#stop.abort());
-    let session: KeptSession;
+    let session: RenewingSession;
     try {
-      session = await this.#session();
+      session = await this.#createSession();
     } catch (error) {
-      return told(error, "Failed to create session", terminal);
+      return reportCommandError(error, "Failed to create session", terminal);
     }
-    await using kept = session;
-    this.#tell(`Created remote execution session: ${kept.id}`);
-    return await this.#withSession(kept.id);
+    await using ownedSession = session;
+    this.#printVerbose(`Created remote execution session: ${ownedSession.id}`);
+    return await this.#withSession(ownedSession.id);
   }
 
   async #withSession(session: string): Promise<number> {
-    const { terminal, flags } = this.#asked;
-    const place = joined(flags.string("prefix", EVENT), session);
+    const { terminal, flags } = this.#options;
+    const jobPrefix = joinPath(flags.string("prefix", EVENT), session);
     try {
-      const put = await this.#kv.put(`${place}/job`, writeJson({ ...this.#asked.job }), { acquire: session });
-      if (!put) return refused(terminal, "Failed to create job file: could not be locked");
+      const put = await this.#kv.put(`${jobPrefix}/job`, writeJson({ ...this.#options.job }), { acquire: session });
+      if (!put) return failCommand(terminal, "Failed to create job file: could not be locked");
     } catch (error) {
-      return told(error, "Failed to create job file", terminal);
+      return reportCommandError(error, "Failed to create job file", terminal);
     }
-    this.#tell("Uploaded remote execution spec");
+    this.#printVerbose("Uploaded remote execution spec");
     try {
       await pause(durationToMs(flags.big("wait-repl") ?? DEFAULT_REPLICATION_NS), this.#stop.signal);
       if (this.#stop.signal.aborted) return 1;
-      this.#tell(`Fired remote execution event: ${await this.#fire(session)}`);
+      this.#printVerbose(`Fired remote execution event: ${await this.#fire(session)}`);
     } catch (error) {
-      const code = told(error, "Failed to fire event", terminal);
+      const code = reportCommandError(error, "Failed to fire event", terminal);
       if (error instanceof KvorumError && error.detail !== "") terminal.error(`Missing permission: ${error.detail}`);
       return code;
     }
     try {
-      return await this.#waitForJob(place);
+      return await this.#waitForJob(jobPrefix);
     } finally {
-      await this.#kv.delete(`${place}`, { recurse: true }).catch(messageOf); // the end of the session takes what is left
+      // Destroying the session deletes any remaining keys.
+      await this.#kv.delete(`${jobPrefix}`, { recurse: true }).catch(getErrorMessage);
     }
   }
 
-  /** In another datacenter the session needs a node there, and its TTL alone keeps it. */
-  async #session(): Promise<KeptSession> {
-    const { flags, terminal, self } = this.#asked;
+  /**
+   * Creates the job's session. In a remote datacenter, it is attached to a server there and relies
+   * only on its TTL.
+   */
+  async #createSession(): Promise<RenewingSession> {
+    const { flags, terminal, self } = this.#options;
     const datacenter = flags.string("datacenter");
-    if (datacenter === "" || datacenter === self.datacenter) return KeptSession.create(this.#client, { name: "Remote Exec", behavior: "delete" });
-    const node = await serverIn(this.#client);
+    if (datacenter === "" || datacenter === self.datacenter) return RenewingSession.create(this.#client, { name: "Remote Exec", behavior: "delete" });
+    const node = await findRemoteServer(this.#client);
     terminal.print("Remote exec in foreign datacenter, using Session TTL");
-    return KeptSession.create(this.#client, { name: `Remote Exec via ${self.node}@${self.datacenter}`, behavior: "delete", node, checks: [] });
+    return RenewingSession.create(this.#client, { name: `Remote Exec via ${self.node}@${self.datacenter}`, behavior: "delete", node, checks: [] });
   }
 
   async #fire(session: string): Promise<string> {
-    const { flags } = this.#asked;
+    const { flags } = this.#options;
     const query = Object.fromEntries(["node", "service", "tag"].map((filter) => [filter, flags.string(filter) || undefined]));
     const body = writeJson({ Prefix: flags.string("prefix", EVENT), Session: session });
     const fired = await this.#client.json("PUT", `/v1/event/fire/${EVENT}`, { query, body });
     return isJsonObject(fired) ? String(fired["ID"]) : "";
   }
 
-  async #waitForJob(place: string): Promise<number> {
-    const { terminal, flags, job } = this.#asked;
+  async #waitForJob(jobPrefix: string): Promise<number> {
+    const { terminal, flags, job } = this.#options;
     const progress = new JobProgress({ terminal, verbose: flags.bool("verbose"), waitMs: durationToMs(job.Wait) });
-    const over = new AbortController();
-    const results = jobResults(this.#kv, { folder: `${place}/`, waitMs: durationToMs(job.Wait), signal: AbortSignal.any([over.signal, this.#stop.signal]) });
+    const controller = new AbortController();
+    const results = watchJobResults(this.#kv, { folder: `${jobPrefix}/`, waitMs: durationToMs(job.Wait), signal: AbortSignal.any([controller.signal, this.#stop.signal]) });
     try {
       return await progress.follow(results, this.#stop.signal);
     } catch (error) {
       if (this.#stop.signal.aborted) return 1;
-      return told(error, "Failed to read results", terminal);
+      return reportCommandError(error, "Failed to read results", terminal);
     } finally {
-      over.abort();
+      controller.abort();
     }
   }
 
-  #tell(line: string): void {
-    if (this.#asked.flags.bool("verbose")) this.#asked.terminal.print(line);
+  #printVerbose(line: string): void {
+    if (this.#options.flags.bool("verbose")) this.#options.terminal.print(line);
   }
 }
 
-function configOf(self: unknown): Asked["self"] {
+function parseAgentIdentity(self: unknown): ExecOptions["self"] {
   const config = typeof self === "object" && self !== null && "Config" in self ? self.Config : undefined;
   const { NodeName: node = "", Datacenter: datacenter = "" } = typeof config === "object" && config !== null ? (config as Record<string, unknown>) : {};
   return { node: String(node), datacenter: String(datacenter) };
 }
 
-async function serverIn(client: Client): Promise<string> {
+async function findRemoteServer(client: Client): Promise<string> {
   try {
     const servers = await client.json("GET", "/v1/health/service/consul", { query: { passing: "1" } });
     const [first] = isJsonArray(servers) ? servers : [];
@@ -196,7 +203,7 @@ async function serverIn(client: Client): Promise<string> {
   }
 }
 
-/** As Go joins paths: no slash twice. */
-function joined(prefix: string, name: string): string {
+/** Joins path segments and collapses repeated slashes, as Go does. */
+function joinPath(prefix: string, name: string): string {
   return `${prefix}/${name}`.replace(/\/+/g, "/");
 }

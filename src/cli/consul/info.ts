@@ -1,24 +1,24 @@
 import { isJsonObject } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { asking } from "../asking.ts";
+import { withApiClient } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
 
 export const info: Command = {
   usage: "info [options]",
-  help: "Shows the state of a running agent in figures.",
+  help: "Shows statistics for a running agent.",
   api: CLIENT_FLAGS,
   run: (flags, terminal) =>
-    asking({ flags, terminal, fault: "Error querying agent" }, async (client) => {
+    withApiClient({ flags, terminal, fault: "Error querying agent" }, async (client) => {
       const self = await client.json("GET", "/v1/agent/self");
       const stats = isJsonObject(self) ? self["Stats"] : undefined;
       if (!isJsonObject(stats)) {
         terminal.error("Agent response missing 'Stats'");
         return 1;
       }
-      for (const part of Object.keys(stats).sort()) {
-        terminal.print(`${part}:`);
-        const figures = stats[part];
-        if (isJsonObject(figures)) for (const name of Object.keys(figures).sort()) terminal.print(`\t${name} = ${String(figures[name])}`);
+      for (const section of Object.keys(stats).sort()) {
+        terminal.print(`${section}:`);
+        const values = stats[section];
+        if (isJsonObject(values)) for (const name of Object.keys(values).sort()) terminal.print(`\t${name} = ${String(values[name])}`);
       }
       return 0;
     }),

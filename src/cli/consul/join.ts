@@ -1,23 +1,23 @@
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { asking, told } from "../asking.ts";
+import { withApiClient, reportCommandError } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
-import { refusedWithHelp } from "../usage-fault.ts";
+import { failWithUsage } from "../usage-error.ts";
 
 export const join: Command = {
   usage: "join [options] address ...",
-  help: "Makes a running agent join the cluster of an existing member. One address that answers is enough.",
+  help: "Joins a running agent to the cluster of an existing member. Succeeds if at least one address is reachable.",
   api: CLIENT_FLAGS,
   flags: [{ name: "wan", kind: "bool", help: "Joins the WAN pool, which connects the servers of all datacenters." }],
   async run(flags, terminal) {
-    if (flags.rest.length === 0) return refusedWithHelp(terminal, join, "At least one address to join must be specified.");
-    return asking({ flags, terminal, fault: "Error joining" }, async (client) => {
+    if (flags.rest.length === 0) return failWithUsage(terminal, join, "At least one address to join must be specified.");
+    return withApiClient({ flags, terminal, fault: "Error joining" }, async (client) => {
       let joined = 0;
       for (const address of flags.rest) {
         try {
           await client.ask("PUT", `/v1/agent/join/${address}`, { query: flags.bool("wan") ? { wan: 1 } : {} });
           joined++;
         } catch (error) {
-          told(error, `Error joining address '${address}'`, terminal);
+          reportCommandError(error, `Error joining address '${address}'`, terminal);
         }
       }
       if (joined === 0) {

@@ -5,7 +5,7 @@ const KEY_BYTES = 32;
 
 export const keygen: Command = {
   usage: "keygen",
-  help: "Prints a new random key of 32 bytes in base 64, as the setting encrypt takes it.",
+  help: "Generates a random 32-byte key in base64, for use as the encrypt setting.",
   async run(_flags, terminal) {
     terminal.print(randomBytes(KEY_BYTES).toString("base64"));
     return 0;

@@ -1,14 +1,11 @@
 import { KvClient } from "../../api/client/index.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
-import { asking, refused, tooMany } from "../asking.ts";
+import { withApiClient, failCommand, formatTooManyArguments } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
 
 export const kvDelete: Command = {
   usage: "kv delete [options] KEY_OR_PREFIX",
-  help: `Deletes a key. It is no error if the key does not exist. With -recurse, deletes all keys with this prefix:
-
-    $ kvorum kv delete config/limit
-    $ kvorum kv delete -recurse config/`,
+  help: "Deletes a key. Succeeds even if the key does not exist. With -recurse, deletes all keys with the prefix:\n\n    $ kvorum kv delete config/limit\n    $ kvorum kv delete -recurse config/",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
     { name: "cas", kind: "bool", help: "Deletes only if the key has not changed since -modify-index." },
@@ -20,16 +17,16 @@ export const kvDelete: Command = {
     const recurse = flags.bool("recurse");
     const cas = flags.bool("cas");
     const index = flags.big("modify-index") ?? 0n;
-    if (flags.rest.length > 1) return refused(terminal, tooMany(flags, "1"));
+    if (flags.rest.length > 1) return failCommand(terminal, formatTooManyArguments(flags, "1"));
     const key = (flags.rest[0] ?? "").replace(/^\//, "");
-    if (key === "" && !recurse) return refused(terminal, "Error! Missing KEY argument");
-    if (cas && index === 0n) return refused(terminal, "Must specify -modify-index with -cas!");
-    if (!cas && index !== 0n) return refused(terminal, "Cannot specify -modify-index without -cas!");
-    if (cas && recurse) return refused(terminal, "Cannot specify both -cas and -recurse!");
+    if (key === "" && !recurse) return failCommand(terminal, "Error! Missing KEY argument");
+    if (cas && index === 0n) return failCommand(terminal, "Must specify -modify-index with -cas!");
+    if (!cas && index !== 0n) return failCommand(terminal, "Cannot specify -modify-index without -cas!");
+    if (cas && recurse) return failCommand(terminal, "Cannot specify both -cas and -recurse!");
     const fault = recurse ? `Error! Did not delete prefix ${key}` : cas ? `Error! Did not delete key ${key}` : `Error deleting key ${key}`;
-    return asking({ flags, terminal, fault }, async (client) => {
+    return withApiClient({ flags, terminal, fault }, async (client) => {
       const done = await new KvClient(client).delete(key, { recurse, ...(cas ? { cas: index } : {}) });
-      if (cas && !done) return refused(terminal, `Error! Did not delete key ${key}: CAS failed`);
+      if (cas && !done) return failCommand(terminal, `Error! Did not delete key ${key}: CAS failed`);
       terminal.print(recurse ? `Success! Deleted keys with prefix: ${key}` : `Success! Deleted key: ${key}`);
       return 0;
     });

@@ -1,20 +1,18 @@
 import { KvClient } from "../../api/client/index.ts";
 import { indentJson, writeJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
-import { asking, refused, tooMany } from "../asking.ts";
+import { withApiClient, failCommand, formatTooManyArguments } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
 
 export const kvExport: Command = {
   usage: "kv export [options] [KEY_OR_PREFIX]",
-  help: `Prints all keys with this prefix as JSON, as kv import reads it:
-
-    $ kvorum kv export config/ > config.json`,
+  help: "Prints all keys with the prefix as JSON, in the format that kv import accepts:\n\n    $ kvorum kv export config/ > config.json",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [NAMESPACE_FLAG],
   async run(flags, terminal) {
-    if (flags.rest.length > 1) return refused(terminal, tooMany(flags, "1"));
+    if (flags.rest.length > 1) return failCommand(terminal, formatTooManyArguments(flags, "1"));
     const prefix = (flags.rest[0] ?? "").replace(/^\//, "");
-    return asking({ flags, terminal, fault: "Error querying Consul agent" }, async (client) => {
+    return withApiClient({ flags, terminal, fault: "Error querying Consul agent" }, async (client) => {
       const { value } = await new KvClient(client).list(prefix);
       const entries = value.map((pair) => ({ key: pair.key, flags: pair.flags, value: pair.value.toString("base64") }));
       terminal.print(indentJson(writeJson(entries), "\t"));

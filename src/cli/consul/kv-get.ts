@@ -1,6 +1,6 @@
 import { KvClient, type KvPair } from "../../api/client/index.ts";
 import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../api-flags.ts";
-import { asking, refused, tooMany } from "../asking.ts";
+import { withApiClient, failCommand, formatTooManyArguments } from "../command-helpers.ts";
 import type { Command, Terminal } from "../command.ts";
 import type { Flags } from "../flags.ts";
 
@@ -16,19 +16,19 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
     $ kvorum kv get -keys config/`,
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: [
-    { name: "base64", kind: "bool", help: "Prints values in base 64." },
-    { name: "detailed", kind: "bool", help: "Prints indexes, flags and session as well." },
+    { name: "base64", kind: "bool", help: "Prints values in base64." },
+    { name: "detailed", kind: "bool", help: "Also prints the indexes, flags and session." },
     { name: "keys", kind: "bool", help: "Prints the names of the keys under the prefix, up to the next separator." },
     NAMESPACE_FLAG,
     { name: "recurse", kind: "bool", help: "Prints all keys under the prefix with their values." },
-    { name: "separator", kind: "string", help: 'Where -keys stops; "/" when not given, "" for whole keys.' },
+    { name: "separator", kind: "string", help: "Separator at which -keys truncates key names. Defaults to \"/\"; use \"\" to list full keys." },
   ],
   async run(flags, terminal) {
     const many = flags.bool("recurse") || flags.bool("keys");
-    if (flags.rest.length > 1) return refused(terminal, tooMany(flags, "1"));
+    if (flags.rest.length > 1) return failCommand(terminal, formatTooManyArguments(flags, "1"));
     const key = (flags.rest[0] ?? "").replace(/^\//, "");
-    if (key === "" && !many) return refused(terminal, "Error! Missing KEY argument");
-    return asking({ flags, terminal, fault: "Error querying Consul agent" }, async (client) => {
+    if (key === "" && !many) return failCommand(terminal, "Error! Missing KEY argument");
+    return withApiClient({ flags, terminal, fault: "Error querying Consul agent" }, async (client) => {
       const kv = new KvClient(client);
       if (flags.bool("keys")) {
         for (const name of (await kv.keys(key, flags.string("separator", "/"))).value) terminal.print(name);
@@ -39,7 +39,7 @@ Use -detailed for its metadata, -recurse for all keys with this prefix, and -key
         return 0;
       }
       const { value: pair } = await kv.get(key);
-      if (pair === undefined) return refused(terminal, `Error! No key exists at: ${key}`);
+      if (pair === undefined) return failCommand(terminal, `Error! No key exists at: ${key}`);
       printOne(pair, flags, terminal);
       return 0;
     });
@@ -61,9 +61,9 @@ function printAll(pairs: readonly KvPair[], flags: Flags, terminal: Terminal): v
   }
 }
 
-/** The value goes out byte for byte: it need not be text. */
-function printValue(lead: string, { value }: KvPair, flags: Flags, terminal: Terminal): void {
-  terminal.write(Buffer.concat([Buffer.from(lead), flags.bool("base64") ? Buffer.from(value.toString("base64")) : value, Buffer.from("\n")]));
+/** Writes the value as raw bytes, because it may be binary. */
+function printValue(prefix: string, { value }: KvPair, flags: Flags, terminal: Terminal): void {
+  terminal.write(Buffer.concat([Buffer.from(prefix), flags.bool("base64") ? Buffer.from(value.toString("base64")) : value, Buffer.from("\n")]));
 }
 
 function printDetails(pair: KvPair, flags: Flags, terminal: Terminal): void {

@@ -2,7 +2,7 @@ import type { Client } from "../../api/client/index.ts";
 import { goQuote } from "../../lib/util/go-quote.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { asking, refused, told } from "../asking.ts";
+import { withApiClient, failCommand, reportCommandError } from "../command-helpers.ts";
 import type { Command, Terminal } from "../command.ts";
 import type { Flags } from "../flags.ts";
 
@@ -11,58 +11,57 @@ const SERVICE_MAINTENANCE = "_service_maintenance:";
 
 export const maint: Command = {
   usage: "maint [options]",
-  help: `Puts a node or one of its services into maintenance, by a critical check: DNS and health queries then leave it out. Maintenance lasts until
-it is ended, also over restarts. Without flags, lists what is in maintenance on this agent.`,
+  help: "Puts a node or one of its services into maintenance mode by registering a critical check, which excludes it from DNS and\nhealth queries. Maintenance mode persists across restarts until it is disabled. Without flags, lists the node and services\nthat are in maintenance mode on this agent.",
   api: CLIENT_FLAGS,
   flags: [
-    { name: "disable", kind: "bool", help: "Ends maintenance." },
-    { name: "enable", kind: "bool", help: "Starts maintenance." },
-    { name: "reason", kind: "string", help: "Reason, shown in the notes of the check." },
-    { name: "service", kind: "string", help: "Id of a service, to put only that one into maintenance." },
+    { name: "disable", kind: "bool", help: "Disables maintenance mode." },
+    { name: "enable", kind: "bool", help: "Enables maintenance mode." },
+    { name: "reason", kind: "string", help: "Reason for the maintenance, shown in the check's notes." },
+    { name: "service", kind: "string", help: "ID of a service to apply maintenance mode to, instead of the whole node." },
   ],
   async run(flags, terminal) {
     const enable = flags.bool("enable");
     const disable = flags.bool("disable");
-    if (enable && disable) return refused(terminal, "Only one of -enable or -disable may be provided");
-    if (!enable && flags.string("reason") !== "") return refused(terminal, "Reason may only be provided with -enable");
-    if (!enable && !disable && flags.string("service") !== "") return refused(terminal, "Service requires either -enable or -disable");
-    return asking({ flags, terminal, fault: "Error querying Consul agent" }, (client) =>
-      enable || disable ? change(client, flags, terminal) : show(client, terminal),
+    if (enable && disable) return failCommand(terminal, "Only one of -enable or -disable may be provided");
+    if (!enable && flags.string("reason") !== "") return failCommand(terminal, "Reason may only be provided with -enable");
+    if (!enable && !disable && flags.string("service") !== "") return failCommand(terminal, "Service requires either -enable or -disable");
+    return withApiClient({ flags, terminal, fault: "Error querying Consul agent" }, (client) =>
+      enable || disable ? setMaintenance(client, flags, terminal) : listMaintenance(client, terminal),
     );
   },
 };
 
-async function change(client: Client, flags: Flags, terminal: Terminal): Promise<number> {
+async function setMaintenance(client: Client, flags: Flags, terminal: Terminal): Promise<number> {
   const enable = flags.bool("enable");
   const service = flags.string("service");
-  const what = service === "" ? "node" : "service";
+  const target = service === "" ? "node" : "service";
   const path = service === "" ? "/v1/agent/maintenance" : `/v1/agent/service/maintenance/${encodeURIComponent(service)}`;
   try {
     await client.ask("PUT", path, { query: enable ? { enable: "true", reason: flags.string("reason") } : { enable: "false" } });
   } catch (error) {
-    return told(error, `Error ${enable ? "enabling" : "disabling"} ${what} maintenance`, terminal);
+    return reportCommandError(error, `Error ${enable ? "enabling" : "disabling"} ${target} maintenance`, terminal);
   }
   const state = enable ? "enabled" : "disabled";
   terminal.print(service === "" ? `Node maintenance is now ${state}` : `Service maintenance is now ${state} for ${goQuote(service)}`);
   return 0;
 }
 
-async function show(client: Client, terminal: Terminal): Promise<number> {
+async function listMaintenance(client: Client, terminal: Terminal): Promise<number> {
   const self = await client.json("GET", "/v1/agent/self");
   const checks = await client.json("GET", "/v1/agent/checks");
   const all = isJsonObject(checks) ? Object.values(checks).filter(isJsonObject) : [];
-  for (const { CheckID: id, Notes: notes } of all) if (id === NODE_MAINTENANCE) tell(terminal, `Node:\n  Name:   ${nameIn(self)}`, notes);
+  for (const { CheckID: id, Notes: notes } of all) if (id === NODE_MAINTENANCE) printEntry(terminal, `Node:\n  Name:   ${getNodeName(self)}`, notes);
   for (const { CheckID: id, ServiceID: service, Notes: notes } of all) {
-    if (String(id).startsWith(SERVICE_MAINTENANCE)) tell(terminal, `Service:\n  ID:     ${String(service)}`, notes);
+    if (String(id).startsWith(SERVICE_MAINTENANCE)) printEntry(terminal, `Service:\n  ID:     ${String(service)}`, notes);
   }
   return 0;
 }
 
-function tell(terminal: Terminal, which: string, notes: JsonValue | undefined): void {
-  terminal.print(`${which}\n  Reason: ${String(notes)}\n`);
+function printEntry(terminal: Terminal, heading: string, notes: JsonValue | undefined): void {
+  terminal.print(`${heading}\n  Reason: ${String(notes)}\n`);
 }
 
-function nameIn(self: JsonValue): string {
+function getNodeName(self: JsonValue): string {
   const config = isJsonObject(self) ? self["Config"] : undefined;
   return isJsonObject(config) ? String(config["NodeName"]) : "";
 }

@@ -1,9 +1,9 @@
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { LinearPattern } from "../../lib/util/linear-pattern.ts";
 import { CLIENT_FLAGS } from "../api-flags.ts";
-import { asking, refused } from "../asking.ts";
+import { withApiClient, failCommand } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
-import { columns } from "../table.ts";
+import { formatColumns } from "../table.ts";
 
 interface Member {
   readonly name: string;
@@ -19,44 +19,44 @@ const ALL_SEGMENTS = "_all";
 
 export const members: Command = {
   usage: "members [options]",
-  help: "Lists the members that an agent knows. Exits with 2 if none matches.",
+  help: "Lists the cluster members known to an agent. Exits with 2 if no member matches.",
   api: CLIENT_FLAGS,
   flags: [
     { name: "detailed", kind: "bool", help: "Prints the tags of each member." },
-    { name: "segment", kind: "string", help: "Network segments belong to Consul Enterprise." },
+    { name: "segment", kind: "string", help: "Network segment to list. Segments are a Consul Enterprise feature." },
     { name: "status", kind: "string", help: "Regular expression that the status must match." },
-    { name: "wan", kind: "bool", help: "Lists the servers of all datacenters, when asked of a server." },
+    { name: "wan", kind: "bool", help: "Lists the servers of all datacenters. The agent must be a server." },
   ],
   run: (flags, terminal) => {
     const status = flags.string("status", ".*");
     const pattern = LinearPattern.parse(status);
-    if (pattern === undefined) return Promise.resolve(refused(terminal, `Failed to compile status regexp: ${LinearPattern.fault(status) ?? ""}`));
+    if (pattern === undefined) return Promise.resolve(failCommand(terminal, `Failed to compile status regexp: ${LinearPattern.validate(status) ?? ""}`));
     const segment = flags.string("segment", ALL_SEGMENTS);
-    return asking({ flags, terminal, fault: "Error retrieving members" }, async (client) => {
+    return withApiClient({ flags, terminal, fault: "Error retrieving members" }, async (client) => {
       const query = { segment, ...(flags.bool("wan") ? { wan: 1 } : {}) };
-      const answer = await client.json("GET", "/v1/agent/members", { query });
-      const all = (isJsonArray(answer) ? answer : []).flatMap((item) => (isJsonObject(item) ? [memberOf(item, segment)] : []));
+      const response = await client.json("GET", "/v1/agent/members", { query });
+      const all = (isJsonArray(response) ? response : []).flatMap((item) => (isJsonObject(item) ? [parseMember(item, segment)] : []));
       const found = all.filter((member) => pattern.test(member.status)).sort(bySegmentAndName);
       if (found.length === 0) return NO_MATCH;
-      terminal.print(flags.bool("detailed") ? detailed(found) : standard(found));
+      terminal.print(flags.bool("detailed") ? formatDetailedTable(found) : formatStandardTable(found));
       return 0;
     });
   },
 };
 
-function memberOf(item: JsonObject, segment: string): Member {
+function parseMember(item: JsonObject, segment: string): Member {
   const rawTags = item["Tags"];
   const tags = Object.fromEntries(Object.entries(isJsonObject(rawTags) ? rawTags : {}).map(([name, value]) => [name, String(value)]));
   return {
-    name: text(item["Name"]),
-    address: hostPort(text(item["Addr"]), Number(item["Port"] ?? 0)),
+    name: toText(item["Name"]),
+    address: hostPort(toText(item["Addr"]), Number(item["Port"] ?? 0)),
     status: STATUSES[Number(item["Status"] ?? 0)] ?? "unknown",
     tags,
     segment: tags["role"] === "consul" && segment === ALL_SEGMENTS ? "<all>" : (tags["segment"] ?? "") === "" ? "<default>" : (tags["segment"] ?? ""),
   };
 }
 
-function standard(list: readonly Member[]): string {
+function formatStandardTable(list: readonly Member[]): string {
   const rows = list.map(({ name, address, status, tags, segment }) => [
     name,
     address,
@@ -67,17 +67,17 @@ function standard(list: readonly Member[]): string {
     tags["dc"] ?? "",
     segment,
   ]);
-  return columns([["Node", "Address", "Status", "Type", "Build", "Protocol", "DC", "Segment"], ...rows]);
+  return formatColumns([["Node", "Address", "Status", "Type", "Build", "Protocol", "DC", "Segment"], ...rows]);
 }
 
-function detailed(list: readonly Member[]): string {
+function formatDetailedTable(list: readonly Member[]): string {
   const rows = list.map(({ name, address, status, tags, segment }) => {
     const shown = Object.entries({ ...tags, segment })
       .map(([key, value]) => `${key}=${value}`)
       .sort();
     return [name, address, status, shown.join(",")];
   });
-  return columns([["Node", "Address", "Status", "Tags"], ...rows]);
+  return formatColumns([["Node", "Address", "Status", "Tags"], ...rows]);
 }
 
 function bySegmentAndName(a: Member, b: Member): number {
@@ -85,7 +85,7 @@ function bySegmentAndName(a: Member, b: Member): number {
   return a.name < b.name ? -1 : a.name > b.name ? 1 : 0;
 }
 
-function text(value: JsonValue | undefined): string {
+function toText(value: JsonValue | undefined): string {
   return typeof value === "string" ? value : "";
 }
 

@@ -1,17 +1,17 @@
 import { isJsonArray, isJsonObject } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { asking } from "../asking.ts";
+import { withApiClient } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
-import { columns } from "../table.ts";
+import { formatColumns } from "../table.ts";
 
 export const listPeers: Command = {
   usage: "operator raft list-peers [options]",
-  help: "Lists the servers of the cluster, with who leads and who votes.",
+  help: "Lists the cluster's servers with their leader and voter status.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   run: (flags, terminal) =>
-    asking({ flags, terminal, fault: "Error getting peers: Failed to retrieve raft configuration" }, async (client) => {
-      const answer = await client.json("GET", "/v1/operator/raft/configuration", { query: client.readQuery });
-      const servers = isJsonObject(answer) && isJsonArray(answer["Servers"]) ? answer["Servers"].filter(isJsonObject) : [];
+    withApiClient({ flags, terminal, fault: "Error getting peers: Failed to retrieve raft configuration" }, async (client) => {
+      const response = await client.json("GET", "/v1/operator/raft/configuration", { query: client.readQuery });
+      const servers = isJsonObject(response) && isJsonArray(response["Servers"]) ? response["Servers"].filter(isJsonObject) : [];
       const rows = servers.map((server) => [
         String(server["Node"] ?? ""),
         String(server["ID"] ?? ""),
@@ -20,7 +20,7 @@ export const listPeers: Command = {
         String(server["Voter"] === true),
         String(server["ProtocolVersion"] ?? "") || "<=1",
       ]);
-      terminal.print(columns([["Node", "ID", "Address", "State", "Voter", "RaftProtocol"], ...rows]));
+      terminal.print(formatColumns([["Node", "ID", "Address", "State", "Voter", "RaftProtocol"], ...rows]));
       return 0;
     }),
 };

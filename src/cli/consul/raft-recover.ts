@@ -1,26 +1,24 @@
 import { planRecovery, type RecoveryOptions, type RecoveryPlan, recoverCluster } from "../../daemon/roles/index.ts";
-import { realPlatform } from "../../lib/platform/index.ts";
+import { createRealPlatform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import { refused } from "../asking.ts";
+import { failCommand } from "../command-helpers.ts";
 import type { Command, Terminal } from "../command.ts";
 
 export const recoverCommand: Command = {
   usage: "operator raft recover -data-dir=PATH [options]",
-  help: `Recovers a cluster that lost most of its servers for good: one stopped server becomes its only one, with the data in its log. Writes
-that only the lost servers had are lost. Without -yes, only describes what would happen. Other servers then join with empty data
-directories. (To recover several servers at once, write raft/peers.json; raft/peers.info beside it explains how.)`,
+  help: "Recovers a cluster that has permanently lost its quorum by turning one stopped server into a single-server cluster. Writes\nthat were not replicated to this server are lost. Without -yes, it only prints the plan. Afterward, join the other servers with\nempty data directories. (To recover several servers together, create raft/peers.json as described in raft/peers.info.)",
   flags: [
-    { name: "address", kind: "string", help: "ip:port of this server from now on; its last address when not given." },
+    { name: "address", kind: "string", help: "New address of this server, as ip:port. Defaults to its last address." },
     { name: "data-dir", kind: "string", help: "Data directory of the server, which must be stopped." },
-    { name: "data-key-file", kind: "string", help: "File with the key of an encrypted data directory, or with the swarm's unlock key." },
-    { name: "yes", kind: "bool", help: "Recovers, instead of only describing it." },
+    { name: "data-key-file", kind: "string", help: "File that contains the data directory's encryption key or the swarm's unlock key." },
+    { name: "yes", kind: "bool", help: "Performs the recovery instead of only printing the plan." },
   ],
   async run(flags, terminal) {
     const folder = flags.string("data-dir", flags.rest[0] ?? "");
-    if (folder === "") return refused(terminal, "Error recovering: -data-dir is required");
+    if (folder === "") return failCommand(terminal, "Error recovering: -data-dir is required");
     await using scope = new Scope();
-    const platform = realPlatform(scope, { log: { level: "warn", write: (text) => terminal.error(text.trimEnd()) } });
+    const platform = createRealPlatform(scope, { log: { level: "warn", write: (text) => terminal.error(text.trimEnd()) } });
     const options: RecoveryOptions = { platform, folder, address: flags.string("address"), keyFile: flags.string("data-key-file") };
     try {
       const plan = await planRecovery(options);
@@ -34,7 +32,7 @@ directories. (To recover several servers at once, write raft/peers.json; raft/pe
       return 0;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      return refused(terminal, `Error recovering: ${error.message}`);
+      return failCommand(terminal, `Error recovering: ${error.message}`);
     }
   },
 };

@@ -2,47 +2,47 @@ import { createReadStream, createWriteStream } from "node:fs";
 import { open, rename, rm } from "node:fs/promises";
 import { pipeline } from "node:stream/promises";
 import { type Client, statusError } from "../../api/client/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
-import { fileError } from "../../lib/util/file-error.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { toFileError } from "../../lib/util/file-error.ts";
 import { type ArchiveHeader, inspectArchive } from "../../server/snapshot-archive/index.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { asking, refused, tooMany } from "../asking.ts";
+import { withApiClient, failCommand, formatTooManyArguments } from "../command-helpers.ts";
 import type { Command, Terminal } from "../command.ts";
 import type { Flags } from "../flags.ts";
 
 export const snapshotSave: Command = {
   usage: "snapshot save [options] FILE",
-  help: "Writes the whole store, as it is at one point in time, to a file. The file is verified before it gets its name.",
+  help: "Saves a point-in-time snapshot of the store. The snapshot is verified before it is moved to FILE.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   async run(flags, terminal) {
-    const path = onlyFile(flags);
-    if (typeof path === "object") return refused(terminal, path.fault);
-    return asking({ flags, terminal, fault: "Error saving snapshot" }, (client) => save(client, path, terminal));
+    const path = getFileArgument(flags);
+    if (typeof path === "object") return failCommand(terminal, path.fault);
+    return withApiClient({ flags, terminal, fault: "Error saving snapshot" }, (client) => save(client, path, terminal));
   },
 };
 
 async function save(client: Client, path: string, terminal: Terminal): Promise<number> {
   const message = await client.open("GET", "/v1/snapshot", { query: client.readQuery });
-  if (message.statusCode !== 200) throw statusError({ status: message.statusCode ?? 0, body: Buffer.concat(await collected(message)) });
+  if (message.statusCode !== 200) throw statusError({ status: message.statusCode ?? 0, body: Buffer.concat(await readChunks(message)) });
   const unverified = `${path}.unverified.tmp${process.pid}`;
   try {
     await writeSynced(message, unverified);
   } catch (error) {
     await rm(unverified, { force: true });
-    return refused(terminal, `Error writing unverified snapshot file: ${fileError(error, "open", unverified).message}`);
+    return failCommand(terminal, `Error writing unverified snapshot file: ${toFileError(error, "open", unverified).message}`);
   }
   let header: ArchiveHeader;
   try {
     header = await inspectArchive(createReadStream(unverified));
   } catch (error) {
     await rm(unverified, { force: true });
-    return refused(terminal, `Error verifying snapshot file: ${messageOf(error)}`);
+    return failCommand(terminal, `Error verifying snapshot file: ${getErrorMessage(error)}`);
   }
   try {
     await rename(unverified, path);
   } catch (error) {
     await rm(unverified, { force: true });
-    return refused(terminal, `Error renaming ${JSON.stringify(unverified)} to ${JSON.stringify(path)}: ${messageOf(error)}`);
+    return failCommand(terminal, `Error renaming ${JSON.stringify(unverified)} to ${JSON.stringify(path)}: ${getErrorMessage(error)}`);
   }
   terminal.print(`Saved and verified snapshot to index ${header.index}`);
   return 0;
@@ -50,17 +50,17 @@ async function save(client: Client, path: string, terminal: Terminal): Promise<n
 
 export const snapshotRestore: Command = {
   usage: "snapshot restore [options] FILE",
-  help: "Replaces the store with a snapshot. Everything written since is lost. The cluster keeps its nodes, CA, join tokens and unlock key.",
+  help: "Replaces the store with a snapshot. All writes made after the snapshot are lost. The cluster keeps its nodes, CA, join tokens and unlock key.",
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   async run(flags, terminal) {
-    const path = onlyFile(flags);
-    if (typeof path === "object") return refused(terminal, path.fault);
+    const path = getFileArgument(flags);
+    if (typeof path === "object") return failCommand(terminal, path.fault);
     try {
       await (await open(path)).close();
     } catch (error) {
-      return refused(terminal, `Error opening snapshot file: ${fileError(error, "open", path).message}`);
+      return failCommand(terminal, `Error opening snapshot file: ${toFileError(error, "open", path).message}`);
     }
-    return asking({ flags, terminal, fault: "Error restoring snapshot" }, async (client) => {
+    return withApiClient({ flags, terminal, fault: "Error restoring snapshot" }, async (client) => {
       await client.ask("PUT", "/v1/snapshot", { body: createReadStream(path) });
       terminal.print("Restored snapshot");
       return 0;
@@ -70,10 +70,10 @@ export const snapshotRestore: Command = {
 
 export const snapshotInspect: Command = {
   usage: "snapshot inspect [options] FILE",
-  help: "Verifies a snapshot file and describes it.",
+  help: "Verifies a snapshot file and prints its metadata.",
   async run(flags, terminal) {
-    const path = onlyFile(flags);
-    if (typeof path === "object") return refused(terminal, path.fault);
+    const path = getFileArgument(flags);
+    if (typeof path === "object") return failCommand(terminal, path.fault);
     try {
       await (await open(path)).close();
       const header = await inspectArchive(createReadStream(path));
@@ -88,18 +88,18 @@ export const snapshotInspect: Command = {
       terminal.print("");
       return 0;
     } catch (error) {
-      if (error instanceof KvorumError) return refused(terminal, `Error verifying snapshot: ${error.message}`);
-      if (error instanceof Error && "code" in error) return refused(terminal, `Error opening snapshot file: ${fileError(error, "open", path).message}`);
+      if (error instanceof KvorumError) return failCommand(terminal, `Error verifying snapshot: ${error.message}`);
+      if (error instanceof Error && "code" in error) return failCommand(terminal, `Error opening snapshot file: ${toFileError(error, "open", path).message}`);
       throw error;
     }
   },
 };
 
-/** The one argument, or what is wrong with the arguments. */
-function onlyFile(flags: Flags): string | { readonly fault: string } {
+/** Returns the single FILE argument, or a usage error. */
+function getFileArgument(flags: Flags): string | { readonly fault: string } {
   const [path] = flags.rest;
   if (path === undefined) return { fault: "Missing FILE argument" };
-  return flags.rest.length > 1 ? { fault: tooMany(flags, "1") } : path;
+  return flags.rest.length > 1 ? { fault: formatTooManyArguments(flags, "1") } : path;
 }
 
 /** Writes a stream to a new file and syncs it. */
@@ -108,7 +108,7 @@ async function writeSynced(from: AsyncIterable<Buffer>, path: string): Promise<v
   await pipeline(from, file);
 }
 
-async function collected(message: AsyncIterable<Buffer>): Promise<readonly Buffer[]> {
+async function readChunks(message: AsyncIterable<Buffer>): Promise<readonly Buffer[]> {
   const chunks: Buffer[] = [];
   for await (const chunk of message) chunks.push(chunk);
   return chunks;

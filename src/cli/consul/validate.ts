@@ -1,18 +1,17 @@
 import { ConfigError, diskFiles, loadConfig, thisHost } from "../../daemon/config/index.ts";
 import { FileError } from "../../lib/util/file-error.ts";
-import { refused } from "../asking.ts";
+import { failCommand } from "../command-helpers.ts";
 import type { Command } from "../command.ts";
 
 export const validate: Command = {
   usage: "validate [options] FILE_OR_DIRECTORY...",
-  help: `Checks configuration files as kvorum agent would, without starting it. Give it all files together, since single ones are seldom
-valid.`,
+  help: "Validates configuration files without starting an agent. Pass all files together, because a single file is rarely\na complete configuration.",
   flags: [
-    { name: "config-format", kind: "string", help: "Reads all files as 'json' or 'hcl', whatever their ending." },
-    { name: "quiet", kind: "bool", help: "Prints nothing if they are valid." },
+    { name: "config-format", kind: "string", help: "Parses all files as 'json' or 'hcl', regardless of their extension." },
+    { name: "quiet", kind: "bool", help: "Prints nothing if the configuration is valid." },
   ],
   async run(flags, terminal) {
-    if (flags.rest.length === 0) return refused(terminal, "Must specify at least one config file or directory");
+    if (flags.rest.length === 0) return failCommand(terminal, "Must specify at least one config file or directory");
     const values = new Map<string, string | readonly string[]>([["config-file", flags.rest]]);
     if (flags.has("config-format")) values.set("config-format", flags.string("config-format"));
     try {
@@ -23,7 +22,7 @@ valid.`,
       return 0;
     } catch (error) {
       if (!(error instanceof ConfigError || error instanceof FileError)) throw error;
-      return refused(terminal, `Config validation failed: ${error.message}`);
+      return failCommand(terminal, `Config validation failed: ${error.message}`);
     }
   },
 };

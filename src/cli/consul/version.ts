@@ -1,13 +1,13 @@
 import { consulVersion, version } from "../../model/index.ts";
 import type { Command } from "../command.ts";
 
-/** Versions of the member protocol that Consul 1.8.7 speaks. */
+/** Protocol versions supported by Consul 1.8.7. */
 const PROTOCOL = { Default: 2, Min: 2, Max: 3 } as const;
 
 export const versionCommand: Command = {
   usage: "version [options]",
   help: "Prints the version of Kvorum and the version of Consul that it is compatible with.",
-  flags: [{ name: "format", kind: "string", value: "pretty|json", help: "Prints for people (pretty) or programs (json)." }],
+  flags: [{ name: "format", kind: "string", value: "pretty|json", help: "Output format: pretty or json." }],
   async run(flags, terminal) {
     const format = flags.string("format", "pretty");
     if (format === "json") {

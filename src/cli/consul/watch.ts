@@ -11,23 +11,23 @@ import {
   type WatchPlan,
 } from "../../agent/watch/index.ts";
 import { pause, readBlocking } from "../../api/client/index.ts";
-import { aborted } from "../../lib/util/aborted.ts";
+import { waitForAbort } from "../../lib/util/aborted.ts";
 import { indentJson } from "../../lib/util/json.ts";
 import { CLIENT_FLAGS, SERVER_FLAGS } from "../api-flags.ts";
-import { asking, refused } from "../asking.ts";
+import { withApiClient, failCommand } from "../command-helpers.ts";
 import { startChild } from "../child.ts";
-import { type Command, helpOf, type Terminal } from "../command.ts";
-import { type FlagSpec, type Flags, flagTruth } from "../flags.ts";
+import { type Command, formatCommandHelp, type Terminal } from "../command.ts";
+import { type FlagSpec, type Flags, parseFlagBoolean } from "../flags.ts";
 
 const FLAGS: readonly FlagSpec[] = [
   { name: "key", kind: "string", help: "Key to watch, with -type=key." },
-  { name: "name", kind: "string", help: "Event to watch, with -type=event; all when not given." },
-  { name: "passingonly", kind: "string", value: "[true|false]", help: "Only instances whose checks pass, with -type=service." },
+  { name: "name", kind: "string", help: "Event to watch, with -type=event. Defaults to all events." },
+  { name: "passingonly", kind: "string", value: "[true|false]", help: "Includes only instances with passing checks, with -type=service." },
   { name: "prefix", kind: "string", help: "Prefix to watch, with -type=keyprefix." },
   { name: "service", kind: "string", help: "Service to watch, with -type=service or -type=checks." },
-  { name: "shell", kind: "bool", help: "Runs the command in a shell, $SHELL or /bin/sh. On by default." },
-  { name: "state", kind: "string", help: "State of checks to watch, with -type=checks; all when not given." },
-  { name: "tag", kind: "strings", help: "Tag of the service, with -type=service. May be given several times." },
+  { name: "shell", kind: "bool", help: "Runs the command in a shell ($SHELL or /bin/sh). Enabled by default." },
+  { name: "state", kind: "string", help: "Check state to watch, with -type=checks. Defaults to all states." },
+  { name: "tag", kind: "strings", help: "Service tag to filter by, with -type=service. May be specified multiple times." },
   { name: "type", kind: "string", help: "What to watch: key, keyprefix, services, nodes, service, checks or event." },
 ];
 
@@ -42,9 +42,9 @@ current state once.
   api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
   flags: FLAGS,
   async run(flags, terminal) {
-    const plan = planOf(flags);
-    if (typeof plan === "string") return refused(terminal, plan);
-    return asking({ flags, terminal, fault: "Error querying Consul agent" }, async (client) => {
+    const plan = buildWatchPlan(flags);
+    if (typeof plan === "string") return failCommand(terminal, plan);
+    return withApiClient({ flags, terminal, fault: "Error querying Consul agent" }, async (client) => {
       await client.ask("GET", "/v1/agent/self");
       const stop = new AbortController();
       using _ = terminal.onInterrupt(() => stop.abort());
@@ -56,13 +56,13 @@ current state once.
         {
           ask: (question, options) => readBlocking(client, question, options),
           handle: async (change, signal) => {
-            const fault = flags.rest.length === 0 ? shown(change, terminal) : await ran(change, { flags, terminal, signal });
-            if (fault !== undefined) code = refused(terminal, fault);
+            const fault = flags.rest.length === 0 ? printChange(change, terminal) : await runHandler(change, { flags, terminal, signal });
+            if (fault !== undefined) code = failCommand(terminal, fault);
             return fault === undefined && flags.rest.length > 0;
           },
           remember: async () => undefined,
           pause,
-          failed: ({ message }, againInMs) => terminal.error(`[ERROR] watch: Watch errored: type=${plan.type} error="${message}" retry=${againInMs / 1000}s`),
+          failed: ({ message }, retryInMs) => terminal.error(`[ERROR] watch: Watch errored: type=${plan.type} error="${message}" retry=${retryInMs / 1000}s`),
         },
         stop.signal,
       );
@@ -71,17 +71,17 @@ current state once.
   },
 };
 
-/** What to watch, or what is wrong with the flags. */
-function planOf(flags: Flags): WatchPlan | string {
+/** Builds the watch plan from flags. Returns an error message if they are invalid. */
+function buildWatchPlan(flags: Flags): WatchPlan | string {
   const passing = flags.string("passingonly");
-  const truth = passing === "" ? undefined : flagTruth(passing);
-  if (passing !== "" && truth === undefined) return `Failed to parse passingonly flag: strconv.ParseBool: parsing ${JSON.stringify(passing)}: invalid syntax`;
-  const given = (name: string): string | undefined => flags.string(name) || undefined;
+  const passingOnly = passing === "" ? undefined : parseFlagBoolean(passing);
+  if (passing !== "" && passingOnly === undefined) return `Failed to parse passingonly flag: strconv.ParseBool: parsing ${JSON.stringify(passing)}: invalid syntax`;
+  const getOptional = (name: string): string | undefined => flags.string(name) || undefined;
   const from = new WatchParameters({
-    ...Object.fromEntries(["type", "datacenter", "key", "name", "prefix", "service", "state"].map((name) => [name, given(name)])),
+    ...Object.fromEntries(["type", "datacenter", "key", "name", "prefix", "service", "state"].map((name) => [name, getOptional(name)])),
     tag: flags.has("tag") ? flags.strings("tag") : undefined,
     stale: flags.bool("stale") || undefined,
-    passingonly: truth,
+    passingonly: passingOnly,
   });
   try {
     const common = parseCommonWatchParams(from);
@@ -91,16 +91,19 @@ function planOf(flags: Flags): WatchPlan | string {
     return plan;
   } catch (error) {
     if (!(error instanceof WatchConfigError)) throw error;
-    return from.has("type") || flags.string("type") !== "" ? error.message : `${error.message}\n\n${helpOf(watch).trimEnd()}`;
+    return from.has("type") || flags.string("type") !== "" ? error.message : `${error.message}\n\n${formatCommandHelp(watch).trimEnd()}`;
   }
 }
 
-function shown({ text }: Change, terminal: Terminal): undefined {
+function printChange({ text }: Change, terminal: Terminal): undefined {
   terminal.print(indentJson(text));
 }
 
-/** Runs the command to its end; gives what went wrong. When the user stops, it is asked to end and not waited for. */
-async function ran(
+/**
+ * Runs the handler and returns an error message if it fails. On interrupt, sends it SIGTERM and
+ * returns without waiting.
+ */
+async function runHandler(
   { text, index }: Change,
   { flags, terminal, signal }: { readonly flags: Flags; readonly terminal: Terminal; readonly signal: AbortSignal },
 ): Promise<string | undefined> {
@@ -110,7 +113,7 @@ async function ran(
     env: { ...terminal.env, CONSUL_INDEX: index, KVORUM_INDEX: index },
     input: Buffer.from(`${text}\n`),
   });
-  const end = await Promise.race([child.ended, aborted(signal)]);
+  const end = await Promise.race([child.ended, waitForAbort(signal)]);
   if (end === undefined) child.kill("SIGTERM");
   if (end === undefined || end.kind === "done") return undefined;
   return `Error ${end.kind === "failed" ? "executing" : "starting"} handler: ${end.why}`;

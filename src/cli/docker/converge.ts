@@ -3,18 +3,18 @@ import type { JsonObject } from "../../lib/util/json.ts";
 import type { Terminal } from "../command.ts";
 import { escapeLine } from "../escape.ts";
 import type { EngineApi } from "./engine-api.ts";
-import { at, numberIn, objectIn, textIn } from "./json.ts";
-import { updateEnd } from "./outcome.ts";
+import { getAtPath, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
+import { checkUpdateStopped } from "./update-outcome.ts";
 
-/** A job that has it runs at its times only. */
+/** Label that makes a job run only on its schedule. */
 const SCHEDULE_LABEL = "kvorum.schedule";
-/** How often the cluster is asked. Docker's. */
-const ASK_MS = 200;
-/** How long tasks have to go on running when the service says nothing of it. Docker's. */
+/** Polling interval. Matches Docker. */
+const POLL_INTERVAL_MS = 200;
+/** How long tasks must keep running if the service sets no monitor period. Matches Docker. */
 const MONITOR_MS = 5_000;
 
 interface AwaitOptions {
-  /** The service was told to roll back, so a completed rollback is a success. */
+  /** Whether a rollback was requested, in which case a completed rollback is a success. */
   readonly isRollback?: boolean;
   /** A job's iteration before the edit. If the edit started no run, there is nothing to wait for. */
   readonly previousRun?: number;
@@ -26,105 +26,109 @@ interface AwaitOptions {
  * code.
  */
 export async function awaitService(api: EngineApi, id: string, terminal: Terminal, { isRollback = false, previousRun }: AwaitOptions = {}): Promise<number> {
-  const told = new Map<string, string>();
-  const tell = (what: string, text: string): void => {
-    if (told.get(what) === text) return;
-    told.set(what, text);
-    terminal.print(escapeLine(`${what}: ${text}`));
+  const lastReported = new Map<string, string>();
+  const report = (label: string, text: string): void => {
+    if (lastReported.get(label) === text) return;
+    lastReported.set(label, text);
+    terminal.print(escapeLine(`${label}: ${text}`));
   };
-  const { realClock } = await import("../../lib/platform/index.ts"); // most commands never wait
+  // Loaded lazily, because most commands never wait.
+  const { realClock } = await import("../../lib/platform/index.ts");
   let since: number | undefined;
   for (;;) {
     const service = await api.object(`/services/${id}`);
     const tasks = await listCurrentTasks(api, id, service);
-    // The progress of each slot, below, covers only tasks that are to run now.
-    const blocked = tasks.find((task) => isBlocked(task) && ["ready", "complete"].includes(textIn(task, "DesiredState")));
-    if (blocked !== undefined) tell("pending", textIn(blocked, "Status.Err"));
-    if (at(service, "JobStatus") !== undefined) {
-      const isScheduled = objectIn(service, "Spec.Labels")[SCHEDULE_LABEL] !== undefined;
-      if (isScheduled || numberIn(service, "JobStatus.JobIteration.Index") === previousRun) return 0;
-      const state = reportJobProgress(service, tasks, tell);
-      if (state === "failed") terminal.error(`job failed${newestFault(tasks)}`);
+    // The per-slot progress below covers only tasks whose desired state is running.
+    const blocked = tasks.find((task) => isBlocked(task) && ["ready", "complete"].includes(getStringAt(task, "DesiredState")));
+    if (blocked !== undefined) report("pending", getStringAt(blocked, "Status.Err"));
+    if (getAtPath(service, "JobStatus") !== undefined) {
+      const isScheduled = getObjectAt(service, "Spec.Labels")[SCHEDULE_LABEL] !== undefined;
+      if (isScheduled || getNumberAt(service, "JobStatus.JobIteration.Index") === previousRun) return 0;
+      const state = reportJobProgress(service, tasks, report);
+      if (state === "failed") terminal.error(`job failed${formatLatestTaskError(tasks)}`);
       if (state !== "running") return state === "complete" ? 0 : 1;
-      await pause(ASK_MS);
+      await pause(POLL_INTERVAL_MS);
       continue;
     }
-    const end = await updateEnd(api, service, { isRollback });
+    const end = await checkUpdateStopped(api, service, { isRollback });
     if (end !== undefined) {
       if (end.code === 0) terminal.print(end.text);
-      else terminal.error(`${end.text}${newestFault(tasks)}`);
+      else terminal.error(`${end.text}${formatLatestTaskError(tasks)}`);
       return end.code;
     }
-    const turnsBack = !isRollback && textIn(service, "UpdateStatus.State") === "rollback_started";
-    if (turnsBack) tell("rollback", textIn(service, "UpdateStatus.Message"));
-    const slots = newestBySlot(tasks.filter((task) => textIn(task, "DesiredState") === "running"));
-    const isGlobal = at(service, "Spec.Mode.Global") !== undefined;
-    const wanted = isGlobal ? Math.max(slots.length, 1) : numberIn(service, "Spec.Mode.Replicated.Replicas", 1);
-    const running = slots.filter((task) => textIn(task, "Status.State") === "running").length;
-    tell("overall progress", `${running} out of ${wanted} tasks`);
-    for (const task of slots) tell(isGlobal ? textIn(task, "NodeID") : `${numberIn(task, "Slot")}/${wanted}`, stateOf(task));
+    const isRollingBack = !isRollback && getStringAt(service, "UpdateStatus.State") === "rollback_started";
+    if (isRollingBack) report("rollback", getStringAt(service, "UpdateStatus.Message"));
+    const slots = newestBySlot(tasks.filter((task) => getStringAt(task, "DesiredState") === "running"));
+    const isGlobal = getAtPath(service, "Spec.Mode.Global") !== undefined;
+    const desired = isGlobal ? Math.max(slots.length, 1) : getNumberAt(service, "Spec.Mode.Replicated.Replicas", 1);
+    const running = slots.filter((task) => getStringAt(task, "Status.State") === "running").length;
+    report("overall progress", `${running} out of ${desired} tasks`);
+    for (const task of slots) report(isGlobal ? getStringAt(task, "NodeID") : `${getNumberAt(task, "Slot")}/${desired}`, describeTaskState(task));
     const now = realClock.now();
-    if (running < wanted || turnsBack) since = undefined;
+    if (running < desired || isRollingBack) since = undefined;
     else since ??= now;
-    const monitorMs = numberIn(at(service, "Spec.UpdateConfig"), "Monitor", MONITOR_MS * 1e6) / 1e6;
-    const isUpdating = ["updating", "rollback_started"].includes(textIn(service, "UpdateStatus.State"));
+    const monitorMs = getNumberAt(getAtPath(service, "Spec.UpdateConfig"), "Monitor", MONITOR_MS * 1e6) / 1e6;
+    const isUpdating = ["updating", "rollback_started"].includes(getStringAt(service, "UpdateStatus.State"));
     if (since !== undefined && now - since >= monitorMs && !isUpdating) {
-      tell("verify", "Service converged");
+      report("verify", "Service converged");
       return 0;
     }
     if (since !== undefined && now - since < monitorMs)
-      tell("verify", `Waiting ${Math.ceil((monitorMs - (now - since)) / 1000)} seconds to verify that tasks are stable...`);
-    await pause(ASK_MS);
+      report("verify", `Waiting ${Math.ceil((monitorMs - (now - since)) / 1000)} seconds to verify that tasks are stable...`);
+    await pause(POLL_INTERVAL_MS);
   }
 }
 
 /** Lists the tasks of the current spec. Global tasks on nodes that are down are not waited for. */
 async function listCurrentTasks(api: EngineApi, id: string, service: JsonObject): Promise<readonly JsonObject[]> {
   const tasks = await api.list("/tasks", { filters: { service: [id], "_up-to-date": ["true"] } });
-  if (at(service, "Spec.Mode.Global") === undefined && at(service, "Spec.Mode.GlobalJob") === undefined) return tasks;
+  if (getAtPath(service, "Spec.Mode.Global") === undefined && getAtPath(service, "Spec.Mode.GlobalJob") === undefined) return tasks;
   const nodes = await api.list("/nodes");
-  const up = new Set(nodes.filter((node) => textIn(node, "Status.State") !== "down").map((node) => textIn(node, "ID")));
-  return tasks.filter((task) => up.has(textIn(task, "NodeID")) || textIn(task, "Status.State") === "complete");
+  const up = new Set(nodes.filter((node) => getStringAt(node, "Status.State") !== "down").map((node) => getStringAt(node, "ID")));
+  return tasks.filter((task) => up.has(getStringAt(task, "NodeID")) || getStringAt(task, "Status.State") === "complete");
 }
 
-/** What has become of the newest task that failed, as the cluster names no more than a task. */
-function newestFault(tasks: readonly JsonObject[]): string {
-  const failed = tasks.filter((task) => textIn(task, "Status.Err") !== "").sort((a, b) => (textIn(a, "CreatedAt") < textIn(b, "CreatedAt") ? 1 : -1));
-  return failed[0] === undefined ? "" : `: ${textIn(failed[0], "Status.Err")}`;
+/**
+ * Returns the error of the most recently failed task, because the update status only names the
+ * task.
+ */
+function formatLatestTaskError(tasks: readonly JsonObject[]): string {
+  const failed = tasks.filter((task) => getStringAt(task, "Status.Err") !== "").sort((a, b) => (getStringAt(a, "CreatedAt") < getStringAt(b, "CreatedAt") ? 1 : -1));
+  return failed[0] === undefined ? "" : `: ${getStringAt(failed[0], "Status.Err")}`;
 }
 
 /** Prints the progress of a job's latest run. It has failed once no slot will try again. */
-function reportJobProgress(service: JsonObject, tasks: readonly JsonObject[], tell: (what: string, text: string) => void): "running" | "complete" | "failed" {
-  const run = numberIn(service, "JobStatus.JobIteration.Index");
-  const ofRun = tasks.filter((task) => numberIn(task, "JobIteration.Index") === run);
-  const complete = ofRun.filter((task) => textIn(task, "Status.State") === "complete").length;
-  const isGlobal = at(service, "Spec.Mode.GlobalJob") !== undefined;
-  const slots = newestBySlot(ofRun);
+function reportJobProgress(service: JsonObject, tasks: readonly JsonObject[], report: (label: string, text: string) => void): "running" | "complete" | "failed" {
+  const run = getNumberAt(service, "JobStatus.JobIteration.Index");
+  const runTasks = tasks.filter((task) => getNumberAt(task, "JobIteration.Index") === run);
+  const complete = runTasks.filter((task) => getStringAt(task, "Status.State") === "complete").length;
+  const isGlobal = getAtPath(service, "Spec.Mode.GlobalJob") !== undefined;
+  const slots = newestBySlot(runTasks);
   const hasGivenUp = (task: JsonObject): boolean =>
-    textIn(task, "DesiredState") === "shutdown" && ["failed", "rejected"].includes(textIn(task, "Status.State"));
-  const wanted = isGlobal ? Math.max(slots.length, 1) : numberIn(service, "Spec.Mode.ReplicatedJob.TotalCompletions", 1);
-  tell("job progress", `${complete} out of ${wanted} complete`);
-  if (complete < wanted) return complete + slots.filter(hasGivenUp).length >= wanted ? "failed" : "running";
-  tell("job", "complete");
+    getStringAt(task, "DesiredState") === "shutdown" && ["failed", "rejected"].includes(getStringAt(task, "Status.State"));
+  const desired = isGlobal ? Math.max(slots.length, 1) : getNumberAt(service, "Spec.Mode.ReplicatedJob.TotalCompletions", 1);
+  report("job progress", `${complete} out of ${desired} complete`);
+  if (complete < desired) return complete + slots.filter(hasGivenUp).length >= desired ? "failed" : "running";
+  report("job", "complete");
   return "complete";
 }
 
-/** The newest task of each slot; of a global service, that of each node. */
+/** Returns the newest task of each slot, or of each node for a global service. */
 function newestBySlot(tasks: readonly JsonObject[]): readonly JsonObject[] {
   const slots = new Map<string, JsonObject>();
   for (const task of tasks) {
-    const slot = numberIn(task, "Slot") === 0 ? textIn(task, "NodeID") : String(numberIn(task, "Slot")).padStart(9, "0");
+    const slot = getNumberAt(task, "Slot") === 0 ? getStringAt(task, "NodeID") : String(getNumberAt(task, "Slot")).padStart(9, "0");
     const other = slots.get(slot);
-    if (other === undefined || textIn(other, "CreatedAt") < textIn(task, "CreatedAt")) slots.set(slot, task);
+    if (other === undefined || getStringAt(other, "CreatedAt") < getStringAt(task, "CreatedAt")) slots.set(slot, task);
   }
   return [...slots].sort(([a], [b]) => (a < b ? -1 : 1)).map(([, task]) => task);
 }
 
 function isBlocked(task: JsonObject): boolean {
-  return textIn(task, "Status.State") === "pending" && textIn(task, "Status.Err") !== "";
+  return getStringAt(task, "Status.State") === "pending" && getStringAt(task, "Status.Err") !== "";
 }
 
-function stateOf(task: JsonObject): string {
-  const fault = textIn(task, "Status.Err");
-  return fault === "" ? textIn(task, "Status.State") : fault;
+function describeTaskState(task: JsonObject): string {
+  const fault = getStringAt(task, "Status.Err");
+  return fault === "" ? getStringAt(task, "Status.State") : fault;
 }

@@ -3,12 +3,12 @@ import { type Client, missingPermission } from "../../api/client/index.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue, writeJson } from "../../lib/util/json.ts";
 import { parseWholeJson } from "../../lib/util/json-parse.ts";
 
-/** Where the agent's HTTP API has it. */
-export const HTTP_ROOT = "/v1/engine";
+/** Path prefix of the Engine API within the agent's HTTP API. */
+export const ENGINE_API_PREFIX = "/v1/engine";
 
-/** The cluster has refused a request. */
-export class EngineRefusal extends Error {
-  override readonly name: string = "EngineRefusal";
+/** An error response from the Engine API. */
+export class EngineResponseError extends Error {
+  override readonly name: string = "EngineResponseError";
   readonly status: number;
 
   constructor(status: number, message: string) {
@@ -16,27 +16,30 @@ export class EngineRefusal extends Error {
     this.status = status;
   }
 
-  /** As docker shows it; commands that it names are those of this program. */
-  get shown(): string {
+  /** The message as Docker prints it, with `docker swarm` commands replaced by `kvorum swarm`. */
+  get displayMessage(): string {
     return `Error response from daemon: ${this.message.replaceAll('"docker swarm ', '"kvorum swarm ')}`;
   }
 }
 
 /** Reports whether an error proves that a request had no effect. After a 500, it may have had one. */
 export function isRejection(error: unknown): boolean {
-  return error instanceof EngineRefusal && (error.status < 500 || error.status === 503);
+  return error instanceof EngineResponseError && (error.status < 500 || error.status === 503);
 }
 
-export interface EngineQuestion {
+export interface EngineRequestOptions {
   readonly query?: Readonly<Record<string, string | number | readonly string[]>>;
-  /** As `filters` of the query. */
+  /** Sent as the `filters` query parameter. */
   readonly filters?: Filters;
   readonly body?: JsonValue;
   readonly headers?: Readonly<Record<string, string>>;
 }
 export type Filters = Readonly<Record<string, readonly string[]>>;
 
-/** The cluster's part of Docker's Engine API, asked through an agent. Methods throw `EngineRefusal`, and reject as `Client` does. */
+/**
+ * Client for the Swarm endpoints of the Docker Engine API, served by an agent. Methods reject with
+ * an error that carries the response status, or with the errors of `Client`.
+ */
 export class EngineApi {
   readonly client: Client;
   readonly #root: string;
@@ -46,47 +49,47 @@ export class EngineApi {
     this.#root = root;
   }
 
-  async ask(
+  async request(
     method: "GET" | "POST" | "DELETE",
     path: string,
-    { query = {}, filters = {}, headers = {}, body }: EngineQuestion = {},
+    { query = {}, filters = {}, headers = {}, body }: EngineRequestOptions = {},
   ): Promise<JsonValue | undefined> {
-    const given = Object.entries(filters).filter(([, values]) => values.length > 0);
-    const answer = await this.client.call(method, this.#root + path, {
-      query: { ...query, ...(given.length === 0 ? {} : { filters: writeJson(Object.fromEntries(given.map(([name, values]) => [name, [...values]]))) }) },
+    const activeFilters = Object.entries(filters).filter(([, values]) => values.length > 0);
+    const response = await this.client.call(method, this.#root + path, {
+      query: { ...query, ...(activeFilters.length === 0 ? {} : { filters: writeJson(Object.fromEntries(activeFilters.map(([name, values]) => [name, [...values]]))) }) },
       headers,
       ...(body === undefined ? {} : { body: writeJson(body) }),
     });
-    const text = answer.body.toString("utf8");
-    if (answer.status >= 400) {
-      const missing = missingPermission(answer.headers);
-      throw new EngineRefusal(answer.status, `${messageIn(text)}${missing === "" ? "" : ` (missing ${missing})`}`);
+    const text = response.body.toString("utf8");
+    if (response.status >= 400) {
+      const missing = missingPermission(response.headers);
+      throw new EngineResponseError(response.status, `${parseErrorMessage(text)}${missing === "" ? "" : ` (missing ${missing})`}`);
     }
     return text.trim() === "" ? undefined : parseWholeJson(text);
   }
 
-  /** The answer as it comes, whatever its status. The reader must read it to its end. */
+  /** Returns the response stream regardless of its status. The caller must consume it. */
   open(path: string, query: Readonly<Record<string, string | number>>): Promise<IncomingMessage> {
     return this.client.open("GET", this.#root + path, { query });
   }
 
-  async object(path: string, question?: EngineQuestion): Promise<JsonObject> {
-    const value = await this.ask("GET", path, question);
+  async object(path: string, options?: EngineRequestOptions): Promise<JsonObject> {
+    const value = await this.request("GET", path, options);
     return isJsonObject(value) ? value : {};
   }
 
-  async list(path: string, question?: EngineQuestion): Promise<readonly JsonObject[]> {
-    const value = await this.ask("GET", path, question);
+  async list(path: string, options?: EngineRequestOptions): Promise<readonly JsonObject[]> {
+    const value = await this.request("GET", path, options);
     return isJsonArray(value) ? value.filter(isJsonObject) : [];
   }
 }
 
-function messageIn(text: string): string {
+function parseErrorMessage(text: string): string {
   try {
     const value = parseWholeJson(text);
     if (isJsonObject(value) && typeof value["message"] === "string") return value["message"];
   } catch {
-    // The agent itself refuses in plain text.
+    // Errors from the agent's own HTTP layer are plain text.
   }
   return text.trim();
 }

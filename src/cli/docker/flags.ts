@@ -1,23 +1,27 @@
 import { DurationError, parseDuration } from "../../lib/util/duration.ts";
 import { goQuote } from "../../lib/util/go-quote.ts";
-import { FlagError, type FlagSpec, type FlagValue, flagTruth, HelpRequest, type ParsedFlags } from "../flags.ts";
+import { FlagError, type FlagSpec, type FlagValue, parseFlagBoolean, HelpRequest, type ParsedFlags } from "../flags.ts";
 
-/** A flag as the docker command line has them: with two dashes, and often with a letter of its own. */
+/** A Docker-style flag, with a long name and an optional one-letter shorthand. */
 export interface DockerFlag extends FlagSpec {
   readonly short?: string;
 }
 
 export interface FlagRules {
-  /** Flags may stand behind the first argument as well. Not where arguments are a program with flags of its own. */
+  /**
+   * Whether flags may follow positional arguments. False when the arguments are a command with its
+   * own flags.
+   */
   readonly interspersed: boolean;
 }
 
 /**
- * Reads flags as docker does: `--flag value`, `--flag=value`, `-f value`, `-fvalue`, letters in one word. A long name with one dash, as Consul's flags are
- * written, is taken as well. Throws `FlagError` in docker's words, and `HelpRequest`.
+ * Parses flags as Docker does: `--flag value`, `--flag=value`, `-f value`, `-fvalue` and combined
+ * shorthands. Also accepts Consul-style long names with one dash. Throws `FlagError` with Docker's
+ * message, or `HelpRequest`.
  */
 export function parseDockerFlags(specs: readonly DockerFlag[], args: readonly string[], { interspersed }: FlagRules): ParsedFlags {
-  const reading = new Reading(specs, args);
+  const reading = new FlagParser(specs, args);
   const rest: string[] = [];
   for (let word = reading.next(); word !== undefined; word = reading.next()) {
     if (word === "--") return { values: reading.values, rest: [...rest, ...reading.remaining()] };
@@ -28,7 +32,7 @@ export function parseDockerFlags(specs: readonly DockerFlag[], args: readonly st
   return { values: reading.values, rest };
 }
 
-class Reading {
+class FlagParser {
   readonly values = new Map<string, FlagValue>();
   readonly #byName: ReadonlyMap<string, DockerFlag>;
   readonly #byLetter: ReadonlyMap<string, DockerFlag>;
@@ -56,20 +60,20 @@ class Reading {
       this.#store(spec, text ?? (spec.kind === "bool" ? "true" : this.#value(`--${name}`)));
     } else if (name === "help" || word === "-h") throw new HelpRequest();
     else if (dashes === "--") throw new FlagError(name === "" ? `bad flag syntax: ${word}` : `unknown flag: --${name}`);
-    else this.#letters(word);
+    else this.#parseShorthands(word);
   }
 
-  #letters(word: string): void {
+  #parseShorthands(word: string): void {
     for (let at = 1; at < word.length; at++) {
       const letter = word.charAt(at);
       const spec = this.#byLetter.get(letter);
       if (spec === undefined) throw new FlagError(`unknown shorthand flag: '${letter}' in ${at === 1 ? word : `-${word.slice(at)}`}`);
-      const behind = word.slice(at + 1);
-      if (spec.kind === "bool" && !behind.startsWith("=")) {
+      const remainder = word.slice(at + 1);
+      if (spec.kind === "bool" && !remainder.startsWith("=")) {
         this.#store(spec, "true");
         continue;
       }
-      this.#store(spec, behind === "" ? this.#value(`'${letter}' in -${word.slice(at)}`) : behind.replace(/^=/, ""));
+      this.#store(spec, remainder === "" ? this.#value(`'${letter}' in -${word.slice(at)}`) : remainder.replace(/^=/, ""));
       return;
     }
   }
@@ -83,29 +87,29 @@ class Reading {
   #store(spec: DockerFlag, text: string): void {
     const before = this.values.get(spec.name);
     if (spec.kind === "strings") this.values.set(spec.name, [...(typeof before === "object" ? before : []), text]);
-    else this.values.set(spec.name, read(spec, text));
+    else this.values.set(spec.name, parseValue(spec, text));
   }
 }
 
-function read(spec: DockerFlag, text: string): FlagValue {
+function parseValue(spec: DockerFlag, text: string): FlagValue {
   switch (spec.kind) {
     case "bool":
     case "boolValue": {
-      const truth = flagTruth(text);
-      if (truth === undefined) throw invalid(spec, text, `strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`);
+      const truth = parseFlagBoolean(text);
+      if (truth === undefined) throw createInvalidFlagError(spec, text, `strconv.ParseBool: parsing ${goQuote(text)}: invalid syntax`);
       return truth;
     }
     case "int":
-      if (!/^[+-]?\d+$/.test(text)) throw invalid(spec, text, `strconv.ParseInt: parsing ${goQuote(text)}: invalid syntax`);
+      if (!/^[+-]?\d+$/.test(text)) throw createInvalidFlagError(spec, text, `strconv.ParseInt: parsing ${goQuote(text)}: invalid syntax`);
       return Number(text);
     case "uint":
-      if (!/^\d+$/.test(text)) throw invalid(spec, text, `strconv.ParseUint: parsing ${goQuote(text)}: invalid syntax`);
+      if (!/^\d+$/.test(text)) throw createInvalidFlagError(spec, text, `strconv.ParseUint: parsing ${goQuote(text)}: invalid syntax`);
       return BigInt(text);
     case "duration":
       try {
         return parseDuration(text);
       } catch (error) {
-        if (error instanceof DurationError) throw invalid(spec, text, error.message);
+        if (error instanceof DurationError) throw createInvalidFlagError(spec, text, error.message);
         throw error;
       }
     default:
@@ -113,7 +117,7 @@ function read(spec: DockerFlag, text: string): FlagValue {
   }
 }
 
-/** What docker says of a value that it cannot use. */
-export function invalid({ name, short }: DockerFlag, text: string, why: string): FlagError {
-  return new FlagError(`invalid argument ${goQuote(text)} for "${short === undefined ? "" : `-${short}, `}--${name}" flag: ${why}`);
+/** Creates Docker's error for an invalid flag value. */
+export function createInvalidFlagError({ name, short }: DockerFlag, text: string, reason: string): FlagError {
+  return new FlagError(`invalid argument ${goQuote(text)} for "${short === undefined ? "" : `-${short}, `}--${name}" flag: ${reason}`);
 }

@@ -1,6 +1,6 @@
-import { type Group, type Leaf, leaf, missing } from "../tree.ts";
+import { type CommandGroup, type LeafCommand, leaf, unimplemented } from "../tree.ts";
 
-function alias({ synopsis, load }: Leaf): Leaf {
+function alias({ synopsis, load }: LeafCommand): LeafCommand {
   return { kind: "command", synopsis, load, alias: true };
 }
 
@@ -8,38 +8,35 @@ const serviceLs = leaf("List services", async () => (await import("./service-lis
 const servicePs = leaf("List the tasks of one or more services", async () => (await import("./service-ps.ts")).servicePs);
 const serviceRm = leaf("Remove one or more services", async () => (await import("./service-inspect.ts")).serviceRemove);
 
-export const service: Group = {
+export const service: CommandGroup = {
   kind: "group",
   synopsis: "Runs and scales containers or processes on the cluster",
   usage: "service <subcommand> [options] [args]",
-  help: `A service is a program that the cluster keeps running. Commands, options and output are those of the docker command line. For instance:
-
-    $ kvorum service create --name web --replicas 3 process node examples/hello-server.js
-    $ kvorum service ps web`,
+  help: "A service is a program that the cluster keeps running. Commands, options and output match the Docker CLI. For example:\n\n    $ kvorum service create --name web --replicas 3 process node examples/hello-server.js\n    $ kvorum service ps web",
   commands: {
     create: leaf("Create a new service", async () => (await import("./service-create.ts")).serviceCreate),
     inspect: leaf("Display detailed information on one or more services", async () => (await import("./service-inspect.ts")).serviceInspect),
     ls: serviceLs,
     list: alias(serviceLs),
     logs: leaf("Fetch the logs of a service or task", async () => (await import("./service-logs.ts")).serviceLogs),
-    promote: leaf("Go on with an update that waits after its canaries", async () => (await import("./service-versions.ts")).servicePromote),
+    promote: leaf("Resume an update that is paused after its canaries", async () => (await import("./service-versions.ts")).servicePromote),
     ps: servicePs,
     tasks: alias(servicePs),
-    rebalance: leaf("Move tasks to nodes with more room", async () => (await import("./service-versions.ts")).serviceRebalance),
+    rebalance: leaf("Move tasks to nodes with more free capacity", async () => (await import("./service-versions.ts")).serviceRebalance),
     release: leaf("Release a replica from the node that holds its volumes", async () => (await import("./service-release.ts")).serviceRelease),
     rm: serviceRm,
     remove: alias(serviceRm),
     rollback: leaf("Revert changes to a service's configuration", async () => (await import("./service-update.ts")).serviceRollback),
     scale: leaf("Scale one or multiple replicated services", async () => (await import("./service-scale.ts")).serviceScale),
     update: leaf("Update a service", async () => (await import("./service-update.ts")).serviceUpdate),
-    versions: leaf("List the versions that a service can return to", async () => (await import("./service-versions.ts")).serviceVersions),
+    versions: leaf("List the versions that a service can be rolled back to", async () => (await import("./service-versions.ts")).serviceVersions),
   },
 };
 
 const nodeLs = leaf("List nodes in the swarm", async () => (await import("./nodes.ts")).nodeList);
 const nodeRm = leaf("Remove one or more nodes from the swarm", async () => (await import("./nodes.ts")).nodeRemove);
 
-export const node: Group = {
+export const node: CommandGroup = {
   kind: "group",
   synopsis: "Manages the nodes that services run on",
   usage: "node <subcommand> [options] [args]",
@@ -57,14 +54,11 @@ export const node: Group = {
   },
 };
 
-export const swarm: Group = {
+export const swarm: CommandGroup = {
   kind: "group",
-  synopsis: "Forms a cluster of agents by commands",
+  synopsis: "Creates, joins and manages a swarm",
   usage: "swarm <subcommand> [options] [args]",
-  help: `An agent that was started alone begins a cluster, or joins one, by command. For instance, on two machines:
-
-    $ kvorum swarm init --advertise-addr 10.0.0.1
-    $ kvorum swarm join --token SWMTKN-1-… 10.0.0.1:2377`,
+  help: "Creates a cluster from a standalone agent, or joins the agent to an existing cluster. For example, on two machines:\n\n    $ kvorum swarm init --advertise-addr 10.0.0.1\n    $ kvorum swarm join --token SWMTKN-1-… 10.0.0.1:2377",
   commands: {
     ca: leaf("Display and rotate the root CA", async () => (await import("./swarm.ts")).swarmCa),
     init: leaf("Initialize a swarm", async () => (await import("./swarm.ts")).swarmInit),
@@ -77,17 +71,17 @@ export const swarm: Group = {
   },
 };
 
-const secretLs = leaf("List secrets", async () => (await import("./files.ts")).secretList);
-const secretRm = leaf("Remove one or more secrets", async () => (await import("./files.ts")).secretRemove);
+const secretLs = leaf("List secrets", async () => (await import("./secrets-configs.ts")).secretList);
+const secretRm = leaf("Remove one or more secrets", async () => (await import("./secrets-configs.ts")).secretRemove);
 
-export const secret: Group = {
+export const secret: CommandGroup = {
   kind: "group",
   synopsis: "Manages secrets that services use",
   usage: "secret <subcommand> [options] [args]",
-  help: "A secret is kept by the cluster, and reaches only the tasks of services that ask for it.",
+  help: "Secrets are stored in the cluster and delivered only to the tasks of services that reference them.",
   commands: {
-    create: leaf("Create a secret from a file or STDIN as content", async () => (await import("./files.ts")).secretCreate),
-    inspect: leaf("Display detailed information on one or more secrets", async () => (await import("./files.ts")).secretInspect),
+    create: leaf("Create a secret from a file or STDIN as content", async () => (await import("./secrets-configs.ts")).secretCreate),
+    inspect: leaf("Display detailed information on one or more secrets", async () => (await import("./secrets-configs.ts")).secretInspect),
     ls: secretLs,
     list: alias(secretLs),
     rm: secretRm,
@@ -95,35 +89,35 @@ export const secret: Group = {
   },
 };
 
-const configRm = leaf("Remove one or more configs", async () => (await import("./files.ts")).configRemove);
+const configRm = leaf("Remove one or more configs", async () => (await import("./secrets-configs.ts")).configRemove);
 
-/** Docker's commands and Consul's share this word, and no other. */
-export const config: Group = {
+/** `config` is the only command name that both Docker and Consul use. */
+export const config: CommandGroup = {
   kind: "group",
   synopsis: "Manages configuration files that services use",
   usage: "config <subcommand> [options] [args]",
-  help: "A config is a file that the tasks of a service find in their container. Centralized configuration, which Consul has under the same word, is not there yet.",
+  help: "A config is a file that is mounted into the containers of a service. Consul's centralized configuration, which uses the same command name, is not supported yet.",
   commands: {
-    create: leaf("Create a config from a file or STDIN", async () => (await import("./files.ts")).configCreate),
-    delete: missing("Deletes a config entry"),
-    inspect: leaf("Display detailed information on one or more configs", async () => (await import("./files.ts")).configInspect),
-    list: missing("Lists config entries"),
-    ls: leaf("List configs", async () => (await import("./files.ts")).configList),
-    read: missing("Reads a config entry"),
+    create: leaf("Create a config from a file or STDIN", async () => (await import("./secrets-configs.ts")).configCreate),
+    delete: unimplemented("Deletes a config entry"),
+    inspect: leaf("Display detailed information on one or more configs", async () => (await import("./secrets-configs.ts")).configInspect),
+    list: unimplemented("Lists config entries"),
+    ls: leaf("List configs", async () => (await import("./secrets-configs.ts")).configList),
+    read: unimplemented("Reads a config entry"),
     rm: configRm,
     remove: alias(configRm),
-    write: missing("Writes a config entry"),
+    write: unimplemented("Writes a config entry"),
   },
 };
 
 const networkLs = leaf("List networks", async () => (await import("./networks.ts")).networkList);
 const networkRm = leaf("Remove one or more networks", async () => (await import("./networks.ts")).networkRemove);
 
-export const network: Group = {
+export const network: CommandGroup = {
   kind: "group",
   synopsis: "Manages networks that services use",
   usage: "network <subcommand> [options] [args]",
-  help: "Tasks of services on the same network reach each other by name.",
+  help: "Tasks on the same network can reach each other by service name.",
   commands: {
     create: leaf("Create a network", async () => (await import("./networks.ts")).networkCreate),
     inspect: leaf("Display detailed information on one or more networks", async () => (await import("./networks.ts")).networkInspect),
@@ -138,14 +132,11 @@ const stackLs = leaf("List stacks", async () => (await import("./stack.ts")).sta
 const stackUp = leaf("Deploy a new stack or update an existing stack", async () => (await import("./stack-deploy.ts")).stackDeploy);
 const stackRm = leaf("Remove one or more stacks", async () => (await import("./stack.ts")).stackRemove);
 
-export const stack: Group = {
+export const stack: CommandGroup = {
   kind: "group",
   synopsis: "Deploys services that a Compose file describes",
   usage: "stack <subcommand> [options] [args]",
-  help: `A stack is a set of services that Compose files describe and that are deployed together. For instance:
-
-    $ kvorum stack deploy -c compose.yaml shop
-    $ kvorum stack services shop`,
+  help: "A stack is a set of services that are defined in Compose files and deployed together. For example:\n\n    $ kvorum stack deploy -c compose.yaml shop\n    $ kvorum stack services shop",
   commands: {
     config: leaf("Outputs the final config file, after doing merges and interpolations", async () => (await import("./stack-deploy.ts")).stackConfig),
     deploy: stackUp,

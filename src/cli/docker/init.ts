@@ -1,25 +1,18 @@
 import { randomUUID } from "node:crypto";
 import { isConnectionRefused } from "../../api/client/index.ts";
-import type { DockerCall, DockerCommand } from "./command.ts";
-import { EngineApi, HTTP_ROOT, isRejection } from "./engine-api.ts";
-import { textIn } from "./json.ts";
-import { FILE, type JoinCommands, prepareAgent } from "./prepare-agent.ts";
-import { ADDRESSES, addressesOf, joinCommand, moved } from "./swarm.ts";
+import type { DockerCommandContext, DockerCommand } from "./command.ts";
+import { EngineApi, ENGINE_API_PREFIX, isRejection } from "./engine-api.ts";
+import { getStringAt } from "./json.ts";
+import { AGENT_CONFIG_FILE, type JoinCommands, prepareAgent } from "./prepare-agent.ts";
+import { SWARM_ADDRESS_FLAGS, parseAddressFlags, buildJoinCommand, changeMembership } from "./swarm.ts";
 
-/** `swarm init` with access control, also for a machine on which no agent runs yet. */
+/** Like `swarm init`, but enables ACLs and also works on a machine with no running agent. */
 export const init: DockerCommand = {
   usage: "init [OPTIONS]",
-  help: `Begins a secure cluster: agents speak TLS to each other, gossip is encrypted, and requests need a token.
-It prints the first token, and one command for servers and one for workers. On three machines where agents run:
-
-    $ kvorum init
-    $ kvorum swarm join --token SWMTKN-1-… 10.0.0.1:2377     # on another server, as printed
-    $ kvorum swarm join --token SWMTKN-1-… 10.0.0.1:2377     # on a worker, as printed
-
-Where no agent runs yet, it writes the configuration of one and says how to start it.`,
+  help: "Initializes a secure cluster with TLS between agents, gossip encryption and ACLs\n\nPrints the management token and the join commands for servers and workers. For example, on three machines with running agents:\n\n    $ kvorum init\n    $ kvorum swarm join --token SWMTKN-1-… 10.0.0.1:2377     # on another server, as printed\n    $ kvorum swarm join --token SWMTKN-1-… 10.0.0.1:2377     # on a worker, as printed\n\nIf no agent is running, it writes an agent configuration file and prints the command to start the agent.",
   flags: [
-    ...ADDRESSES.filter(({ name }) => name === "advertise-addr" || name === "listen-addr"),
-    { name: "data-dir", kind: "string", help: "Data directory, where no agent runs yet (default ./kvorum-data)" },
+    ...SWARM_ADDRESS_FLAGS.filter(({ name }) => name === "advertise-addr" || name === "listen-addr"),
+    { name: "data-dir", kind: "string", help: "Data directory to use if no agent is running (default ./kvorum-data)" },
   ],
   least: 0,
   most: 0,
@@ -28,16 +21,16 @@ Where no agent runs yet, it writes the configuration of one and says how to star
     const { api, flags, terminal } = call;
     if (!(await isRunning(call))) {
       const commands = await prepareAgent(call, accessToken);
-      const start = `No agent runs here. ${FILE} is the configuration of one that begins a new cluster. Start it:\n\n    kvorum agent -config-file=${FILE}`;
-      terminal.print(`${start}\n\n${firstSteps({ accessToken, ...commands })}`);
+      const start = `No agent runs here. ${AGENT_CONFIG_FILE} is the configuration of one that begins a new cluster. Start it:\n\n    kvorum agent -config-file=${AGENT_CONFIG_FILE}`;
+      terminal.print(`${start}\n\n${formatNextSteps({ accessToken, ...commands })}`);
       return 0;
     }
     using client = api.client.withToken(accessToken);
-    const later = new EngineApi(client, HTTP_ROOT);
+    const later = new EngineApi(client, ENGINE_API_PREFIX);
     try {
-      await moved(call, "/swarm/init", { body: { ...addressesOf(flags), Spec: { Labels: {} }, AccessToken: accessToken }, later });
-      const [server, worker] = [await joinCommand(later, "manager"), await joinCommand(later, "worker")];
-      terminal.print(`This agent is now the first server of a new cluster.\n\n${firstSteps({ accessToken, server, worker })}`);
+      await changeMembership(call, "/swarm/init", { body: { ...parseAddressFlags(flags), Spec: { Labels: {} }, AccessToken: accessToken }, later });
+      const [server, worker] = [await buildJoinCommand(later, "manager"), await buildJoinCommand(later, "worker")];
+      terminal.print(`This agent is now the first server of a new cluster.\n\n${formatNextSteps({ accessToken, server, worker })}`);
     } catch (error) {
       // The token exists only in this process. Without it, a cluster that did form is inaccessible.
       if (await mayHaveFormed(later, error))
@@ -48,8 +41,8 @@ Where no agent runs yet, it writes the configuration of one and says how to star
   },
 };
 
-/** What the founder of a cluster needs to know. */
-function firstSteps({ accessToken, server, worker }: JoinCommands & { readonly accessToken: string }): string {
+/** Formats the management token and join commands of a new cluster. */
+function formatNextSteps({ accessToken, server, worker }: JoinCommands & { readonly accessToken: string }): string {
   return `Requests need a token. This one may do everything, and is not shown again:
 
     export KVORUM_HTTP_TOKEN=${accessToken}
@@ -68,10 +61,10 @@ To add a worker:
 async function mayHaveFormed(api: EngineApi, error: unknown): Promise<boolean> {
   if (isRejection(error)) return false;
   const info = await api.object("/info").catch(() => ({}));
-  return textIn(info, "Swarm.LocalNodeState") !== "inactive";
+  return getStringAt(info, "Swarm.LocalNodeState") !== "inactive";
 }
 
-async function isRunning({ api }: DockerCall): Promise<boolean> {
+async function isRunning({ api }: DockerCommandContext): Promise<boolean> {
   try {
     await api.client.call("GET", "/v1/status/leader");
     return true;

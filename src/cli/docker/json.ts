@@ -1,28 +1,28 @@
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 
-/** What stands at a path of names, such as `Spec.Name`; `undefined` when it is not there. */
-export function at(value: JsonValue | undefined, path: string): JsonValue | undefined {
-  let here = value;
-  for (const name of path.split(".")) here = isJsonObject(here) ? here[name] : undefined;
-  return here ?? undefined;
+/** Returns the value at a dotted path such as `Spec.Name`, or `undefined` if it is missing. */
+export function getAtPath(value: JsonValue | undefined, path: string): JsonValue | undefined {
+  let current = value;
+  for (const name of path.split(".")) current = isJsonObject(current) ? current[name] : undefined;
+  return current ?? undefined;
 }
 
-export function textIn(value: JsonValue | undefined, path: string): string {
-  const found = at(value, path);
+export function getStringAt(value: JsonValue | undefined, path: string): string {
+  const found = getAtPath(value, path);
   return typeof found === "string" ? found : "";
 }
 
-export function numberIn(value: JsonValue | undefined, path: string, otherwise = 0): number {
-  const found = at(value, path);
-  return typeof found === "number" || typeof found === "bigint" ? Number(found) : otherwise;
+export function getNumberAt(value: JsonValue | undefined, path: string, fallback = 0): number {
+  const found = getAtPath(value, path);
+  return typeof found === "number" || typeof found === "bigint" ? Number(found) : fallback;
 }
 
-export function objectIn(value: JsonValue | undefined, path: string): JsonObject {
-  const found = at(value, path);
+export function getObjectAt(value: JsonValue | undefined, path: string): JsonObject {
+  const found = getAtPath(value, path);
   return isJsonObject(found) ? found : {};
 }
 
-export function listIn(value: JsonValue | undefined, path: string): readonly JsonValue[] {
-  const found = at(value, path);
+export function getArrayAt(value: JsonValue | undefined, path: string): readonly JsonValue[] {
+  const found = getAtPath(value, path);
   return isJsonArray(found) ? found : [];
 }

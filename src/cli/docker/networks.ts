@@ -2,16 +2,16 @@ import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
 import type { Flags } from "../flags.ts";
 import type { DockerCommand } from "./command.ts";
-import { filtersIn, LIST_FLAGS, printList } from "./format.ts";
-import { at, objectIn, textIn } from "./json.ts";
-import { said } from "./service-spec.ts";
-import { compareNaturally, shortId } from "./shown.ts";
-import { subnetsOf } from "./spec/subnets.ts";
-import { pairsOf } from "./spec/values.ts";
-import { inspectCommand, KINDS, removeCommand } from "./things.ts";
+import { parseFilterFlags, LIST_FLAGS, printList } from "./format.ts";
+import { getAtPath, getObjectAt, getStringAt } from "./json.ts";
+import { omitEmpty } from "./service-spec.ts";
+import { compareNaturally, shortId } from "./display.ts";
+import { buildIpamConfigs } from "./spec/subnets.ts";
+import { parseKeyValuePairs } from "./spec/values.ts";
+import { createInspectCommand, SWARM_OBJECT_KINDS, createRemoveCommand } from "./objects.ts";
 
-export const networkInspect = inspectCommand({ kind: KINDS.network });
-export const networkRemove = removeCommand(KINDS.network);
+export const networkInspect = createInspectCommand({ kind: SWARM_OBJECT_KINDS.network });
+export const networkRemove = createRemoveCommand(SWARM_OBJECT_KINDS.network);
 
 export const networkCreate: DockerCommand = {
   usage: "network create [OPTIONS] NETWORK",
@@ -35,14 +35,14 @@ export const networkCreate: DockerCommand = {
   least: 1,
   most: 1,
   async run({ flags, args, api, terminal }) {
-    const made = await api.ask("POST", "/networks/create", { body: networkOf(flags, args[0] ?? "") });
-    terminal.print(textIn(made, "Id"));
-    if (textIn(made, "Warning") !== "") terminal.error(`Warning: ${textIn(made, "Warning")}`);
+    const created = await api.request("POST", "/networks/create", { body: buildNetworkRequest(flags, args[0] ?? "") });
+    terminal.print(getStringAt(created, "Id"));
+    if (getStringAt(created, "Warning") !== "") terminal.error(`Warning: ${getStringAt(created, "Warning")}`);
     return 0;
   },
 };
 
-function networkOf(flags: Flags, name: string): JsonObject {
+function buildNetworkRequest(flags: Flags, name: string): JsonObject {
   if (flags.bool("ingress") && flags.has("attachable")) throw new BadRequestError("ingress network cannot be attachable");
   return {
     Name: name,
@@ -53,9 +53,9 @@ function networkOf(flags: Flags, name: string): JsonObject {
     Ingress: flags.bool("ingress"),
     EnableIPv6: flags.bool("ipv6"),
     Scope: flags.string("scope"),
-    IPAM: { Driver: flags.string("ipam-driver", "default"), Options: pairsOf(flags.strings("ipam-opt")), Config: [...subnetsOf(flags)] },
-    Options: pairsOf(flags.strings("opt")),
-    ...said({ Labels: pairsOf(flags.strings("label")) }),
+    IPAM: { Driver: flags.string("ipam-driver", "default"), Options: parseKeyValuePairs(flags.strings("ipam-opt")), Config: [...buildIpamConfigs(flags)] },
+    Options: parseKeyValuePairs(flags.strings("opt")),
+    ...omitEmpty({ Labels: parseKeyValuePairs(flags.strings("label")) }),
   };
 }
 
@@ -67,17 +67,17 @@ export const networkList: DockerCommand = {
   most: 0,
   async run(call) {
     const { api, flags } = call;
-    const rows = (await api.list("/networks", { filters: filtersIn(flags) })).map((network) => ({
-      ID: flags.bool("no-trunc") ? textIn(network, "Id") : shortId(textIn(network, "Id")),
-      Name: textIn(network, "Name"),
-      Driver: textIn(network, "Driver"),
-      Scope: textIn(network, "Scope"),
-      IPv6: String(at(network, "EnableIPv6") === true),
-      Internal: String(at(network, "Internal") === true),
-      Labels: Object.entries(objectIn(network, "Labels"))
+    const rows = (await api.list("/networks", { filters: parseFilterFlags(flags) })).map((network) => ({
+      ID: flags.bool("no-trunc") ? getStringAt(network, "Id") : shortId(getStringAt(network, "Id")),
+      Name: getStringAt(network, "Name"),
+      Driver: getStringAt(network, "Driver"),
+      Scope: getStringAt(network, "Scope"),
+      IPv6: String(getAtPath(network, "EnableIPv6") === true),
+      Internal: String(getAtPath(network, "Internal") === true),
+      Labels: Object.entries(getObjectAt(network, "Labels"))
         .map(([name, value]) => `${name}=${String(value)}`)
         .join(","),
-      CreatedAt: textIn(network, "Created"),
+      CreatedAt: getStringAt(network, "Created"),
     }));
     printList(
       call,

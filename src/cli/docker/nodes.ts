@@ -1,21 +1,21 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
-import type { DockerCall, DockerCommand } from "./command.ts";
-import { filtersIn, LIST_FLAGS, printList } from "./format.ts";
-import { listIn, numberIn, objectIn, textIn } from "./json.ts";
+import type { DockerCommandContext, DockerCommand } from "./command.ts";
+import { parseFilterFlags, LIST_FLAGS, printList } from "./format.ts";
+import { getArrayAt, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
 import { prettyNode } from "./pretty/node.ts";
-import { capital, compareNaturally } from "./shown.ts";
-import { pairsOf } from "./spec/values.ts";
+import { capitalize, compareNaturally } from "./display.ts";
+import { parseKeyValuePairs } from "./spec/values.ts";
 import { printTasks, TASK_LIST_FLAGS } from "./task-list.ts";
-import { inspectCommand, KINDS, named, removeCommand, thing } from "./things.ts";
+import { createInspectCommand, SWARM_OBJECT_KINDS, withNotFoundError, createRemoveCommand, getSwarmObject } from "./objects.ts";
 
-/** The id of the node that is asked, for `self`. */
-async function selfOf({ api }: Pick<DockerCall, "api">): Promise<string> {
-  return textIn(await api.object("/info"), "Swarm.NodeID");
+/** Returns the ID of the connected node, which the argument `self` refers to. */
+async function getLocalNodeId({ api }: Pick<DockerCommandContext, "api">): Promise<string> {
+  return getStringAt(await api.object("/info"), "Swarm.NodeID");
 }
 
-async function resolved(called: string, call: DockerCall): Promise<string> {
-  return called === "self" ? selfOf(call) : called;
+async function resolveNodeName(nameOrId: string, call: DockerCommandContext): Promise<string> {
+  return nameOrId === "self" ? getLocalNodeId(call) : nameOrId;
 }
 
 export const nodeList: DockerCommand = {
@@ -25,24 +25,24 @@ export const nodeList: DockerCommand = {
   least: 0,
   most: 0,
   async run(call) {
-    const nodes = await call.api.list("/nodes", { filters: filtersIn(call.flags), query: { capabilities: 1 } });
-    const self = await selfOf(call);
+    const nodes = await call.api.list("/nodes", { filters: parseFilterFlags(call.flags), query: { capabilities: 1 } });
+    const self = await getLocalNodeId(call);
     const isTable = call.flags.string("format", "table").startsWith("table") && !call.flags.bool("quiet");
     // Process tasks are disabled by default, which alone is no reason to differ from Docker's table.
-    const isDegraded = nodes.some((node) => listIn(node, "MissingCapabilities").some((missing) => textIn(missing, "Name") !== "processes"));
+    const isDegraded = nodes.some((node) => getArrayAt(node, "MissingCapabilities").some((missing) => getStringAt(missing, "Name") !== "processes"));
     const format = call.flags.string("format");
     const showsUnavailable = format === "" || format === "table" ? isDegraded : format.includes(".Unavailable");
     const rows = nodes.map((node) => {
-      const id = textIn(node, "ID");
+      const id = getStringAt(node, "ID");
       return {
         ID: isTable && id === self ? `${id} *` : id,
         Self: String(id === self),
-        Hostname: textIn(node, "Description.Hostname"),
-        Status: capital(textIn(node, "Status.State")),
-        Availability: capital(textIn(node, "Spec.Availability")),
-        ManagerStatus: managerStatus(node),
-        EngineVersion: textIn(node, "Description.Engine.EngineVersion"),
-        TLSStatus: textIn(node, "Description.TLSInfo.TrustRoot") === "" ? "Unknown" : "Ready",
+        Hostname: getStringAt(node, "Description.Hostname"),
+        Status: capitalize(getStringAt(node, "Status.State")),
+        Availability: capitalize(getStringAt(node, "Spec.Availability")),
+        ManagerStatus: formatManagerStatus(node),
+        EngineVersion: getStringAt(node, "Description.Engine.EngineVersion"),
+        TLSStatus: getStringAt(node, "Description.TLSInfo.TrustRoot") === "" ? "Unknown" : "Ready",
         ...(showsUnavailable && { Unavailable: formatMissingCapabilities(node) }),
       };
     });
@@ -68,15 +68,15 @@ export const nodeList: DockerCommand = {
 
 /** Lists the capabilities that a node lacks, with the cause of an unusable engine. */
 function formatMissingCapabilities(node: JsonObject): string {
-  const names = listIn(node, "MissingCapabilities").map((missing) => {
-    const name = textIn(missing, "Name");
-    return name === "containers" ? `${name} (${textIn(missing, "Reason")})` : name;
+  const names = getArrayAt(node, "MissingCapabilities").map((missing) => {
+    const name = getStringAt(missing, "Name");
+    return name === "containers" ? `${name} (${getStringAt(missing, "Reason")})` : name;
   });
   return names.join(", ");
 }
 
-function managerStatus(node: JsonObject): string {
-  return objectIn(node, "ManagerStatus")["Leader"] === true ? "Leader" : capital(textIn(node, "ManagerStatus.Reachability"));
+function formatManagerStatus(node: JsonObject): string {
+  return getObjectAt(node, "ManagerStatus")["Leader"] === true ? "Leader" : capitalize(getStringAt(node, "ManagerStatus.Reachability"));
 }
 
 export const nodePs: DockerCommand = {
@@ -86,15 +86,15 @@ export const nodePs: DockerCommand = {
   least: 0,
   async run(call) {
     const nodes = await Promise.all(
-      (call.args.length === 0 ? ["self"] : call.args).map(async (called) => thing(call, KINDS.node, await resolved(called, call))),
+      (call.args.length === 0 ? ["self"] : call.args).map(async (nameOrId) => getSwarmObject(call, SWARM_OBJECT_KINDS.node, await resolveNodeName(nameOrId, call))),
     );
-    await printTasks(call, await call.api.list("/tasks", { filters: { ...filtersIn(call.flags), node: nodes.map((node) => textIn(node, "ID")) } }));
+    await printTasks(call, await call.api.list("/tasks", { filters: { ...parseFilterFlags(call.flags), node: nodes.map((node) => getStringAt(node, "ID")) } }));
     return 0;
   },
 };
 
-export const nodeInspect = inspectCommand({ kind: KINDS.node, pretty: prettyNode, resolve: resolved });
-export const nodeRemove = removeCommand(KINDS.node, [{ name: "force", short: "f", kind: "bool", help: "Force remove a node from the swarm" }]);
+export const nodeInspect = createInspectCommand({ kind: SWARM_OBJECT_KINDS.node, pretty: prettyNode, resolve: resolveNodeName });
+export const nodeRemove = createRemoveCommand(SWARM_OBJECT_KINDS.node, [{ name: "force", short: "f", kind: "bool", help: "Force remove a node from the swarm" }]);
 
 export const nodeUpdate: DockerCommand = {
   usage: "node update [OPTIONS] NODE",
@@ -109,9 +109,9 @@ export const nodeUpdate: DockerCommand = {
   most: 1,
   async run(call) {
     const { flags, terminal } = call;
-    const [called = ""] = call.args;
-    await changeNode(call, called, (spec) => {
-      const labels: Record<string, string> = { ...(objectIn(spec, "Labels") as Readonly<Record<string, string>>), ...pairsOf(flags.strings("label-add")) };
+    const [nameOrId = ""] = call.args;
+    await changeNode(call, nameOrId, (spec) => {
+      const labels: Record<string, string> = { ...(getObjectAt(spec, "Labels") as Readonly<Record<string, string>>), ...parseKeyValuePairs(flags.strings("label-add")) };
       for (const name of flags.strings("label-rm")) {
         if (labels[name] === undefined) throw new BadRequestError(`key ${name} doesn't exist in node's labels`);
         delete labels[name];
@@ -123,7 +123,7 @@ export const nodeUpdate: DockerCommand = {
         ...(flags.has("availability") ? { Availability: flags.string("availability") } : {}),
       };
     });
-    terminal.print(called);
+    terminal.print(nameOrId);
     return 0;
   },
 };
@@ -148,22 +148,22 @@ function roleCommand(role: "worker" | "manager", verb: string, help: string, don
     flags: [],
     least: 1,
     async run(call) {
-      for (const called of call.args) {
-        const node = await thing(call, KINDS.node, called);
-        if (textIn(node, "Spec.Role") === role) {
-          call.terminal.print(`Node ${textIn(node, "ID")} is already a ${role}.`);
+      for (const nameOrId of call.args) {
+        const node = await getSwarmObject(call, SWARM_OBJECT_KINDS.node, nameOrId);
+        if (getStringAt(node, "Spec.Role") === role) {
+          call.terminal.print(`Node ${getStringAt(node, "ID")} is already a ${role}.`);
           continue;
         }
-        await changeNode(call, called, (spec) => ({ ...spec, Role: role }));
-        call.terminal.print(done(called));
+        await changeNode(call, nameOrId, (spec) => ({ ...spec, Role: role }));
+        call.terminal.print(done(nameOrId));
       }
       return 0;
     },
   };
 }
 
-async function changeNode(call: DockerCall, called: string, change: (spec: JsonObject) => JsonObject): Promise<void> {
-  const node = await thing(call, KINDS.node, called);
-  const question = { query: { version: numberIn(node, "Version.Index") }, body: change(objectIn(node, "Spec")) };
-  await named(KINDS.node, called, () => call.api.ask("POST", `/nodes/${textIn(node, "ID")}/update`, question));
+async function changeNode(call: DockerCommandContext, nameOrId: string, change: (spec: JsonObject) => JsonObject): Promise<void> {
+  const node = await getSwarmObject(call, SWARM_OBJECT_KINDS.node, nameOrId);
+  const request = { query: { version: getNumberAt(node, "Version.Index") }, body: change(getObjectAt(node, "Spec")) };
+  await withNotFoundError(SWARM_OBJECT_KINDS.node, nameOrId, () => call.api.request("POST", `/nodes/${getStringAt(node, "ID")}/update`, request));
 }

@@ -2,12 +2,12 @@ import type { DockerFlag } from "./flags.ts";
 
 type Row = readonly [name: string, kind: DockerFlag["kind"], help: string, more?: Partial<DockerFlag>];
 
-function flagsOf(rows: readonly Row[]): readonly DockerFlag[] {
-  return rows.map(([name, kind, help, more = {}]) => ({ name, kind, help, ...more }));
+function toFlags(rows: readonly Row[]): readonly DockerFlag[] {
+  return rows.map(([name, kind, help, overrides = {}]) => ({ name, kind, help, ...overrides }));
 }
 
-/** Flags that say how a service is to run, the same when it is created and when it is updated. */
-const COMMON = flagsOf([
+/** Flags shared by `service create` and `service update`. */
+const COMMON = toFlags([
   ["detach", "bool", "Exit immediately instead of waiting for the service to converge", { short: "d" }],
   ["endpoint-mode", "string", "Endpoint mode (vip or dnsrr)"],
   ["entrypoint", "string", "Overwrite the default ENTRYPOINT of the image", { value: "command" }],
@@ -47,18 +47,21 @@ const COMMON = flagsOf([
   ...updateRows("rollback", "a rollback", '("pause"|"continue")'),
 ]);
 
-function updateRows(name: string, what: string, actions: string): readonly Row[] {
+function updateRows(name: string, operation: string, actions: string): readonly Row[] {
   return [
-    [`${name}-delay`, "duration", `Delay between the steps of ${what} (ns|us|ms|s|m|h)`],
-    [`${name}-failure-action`, "string", `Action on failure of ${what} ${actions}`],
-    [`${name}-max-failure-ratio`, "string", `Failure rate to tolerate during ${what}`, { value: "float" }],
-    [`${name}-monitor`, "duration", `Duration after each step of ${what} to monitor for failure (ns|us|ms|s|m|h)`],
-    [`${name}-order`, "string", `Order of ${what} ("start-first"|"stop-first")`],
-    [`${name}-parallelism`, "uint", `Maximum number of tasks in a step of ${what} (0: all at once)`],
+    [`${name}-delay`, "duration", `Delay between the steps of ${operation} (ns|us|ms|s|m|h)`],
+    [`${name}-failure-action`, "string", `Action on failure of ${operation} ${actions}`],
+    [`${name}-max-failure-ratio`, "string", `Failure rate to tolerate during ${operation}`, { value: "float" }],
+    [`${name}-monitor`, "duration", `Duration after each step of ${operation} to monitor for failure (ns|us|ms|s|m|h)`],
+    [`${name}-order`, "string", `Order of ${operation} ("start-first"|"stop-first")`],
+    [`${name}-parallelism`, "uint", `Maximum number of tasks in a step of ${operation} (0: all at once)`],
   ];
 }
 
-/** Lists of a service: `--env` when it is created, `--env-add` and `--env-rm` when it is updated. */
+/**
+ * List-valued flags. For example, `service create` has `--env`, and `service update` has
+ * `--env-add` and `--env-rm`.
+ */
 const LISTS: readonly Row[] = [
   ["config", "strings", "config to expose to the service", { value: "config" }],
   ["constraint", "strings", "placement constraint, such as node.role==worker"],
@@ -82,43 +85,43 @@ const LISTS: readonly Row[] = [
 
 const SHORT: Readonly<Record<string, string>> = { env: "e", label: "l", publish: "p" };
 
-const CAPABILITIES = flagsOf([
+const CAPABILITIES = toFlags([
   ["cap-add", "strings", "Add Linux capabilities"],
   ["cap-drop", "strings", "Drop Linux capabilities"],
 ]);
 
-export const CREATE_FLAGS: readonly DockerFlag[] = sorted([
+export const CREATE_FLAGS: readonly DockerFlag[] = sortByName([
   ...COMMON,
   ...CAPABILITIES,
-  ...flagsOf([
+  ...toFlags([
     ["env-file", "strings", "Read in a file of environment variables"],
     ["mode", "string", 'Service mode (replicated, global, replicated-job, or global-job) (default "replicated")'],
     ["name", "string", "Service name"],
   ]),
-  ...flagsOf(LISTS.map(([name, kind, help, more]) => [name, kind, capital(help), { ...more, ...(SHORT[name] === undefined ? {} : { short: SHORT[name] }) }])),
+  ...toFlags(LISTS.map(([name, kind, help, overrides]) => [name, kind, capitalize(help), { ...overrides, ...(SHORT[name] === undefined ? {} : { short: SHORT[name] }) }])),
 ]);
 
-export const UPDATE_FLAGS: readonly DockerFlag[] = sorted([
+export const UPDATE_FLAGS: readonly DockerFlag[] = sortByName([
   ...COMMON,
   ...CAPABILITIES,
-  ...flagsOf([
+  ...toFlags([
     ["args", "string", "Service command args", { value: "command" }],
     ["force", "bool", "Force update even if no changes require it"],
     ["image", "string", "Service image tag"],
     ["rollback", "bool", "Rollback to previous specification"],
   ]),
-  ...flagsOf(
-    LISTS.flatMap(([name, kind, help, more]): Row[] => [
-      [`${name}-add`, kind, `Add or update a ${help}`, more ?? {}],
+  ...toFlags(
+    LISTS.flatMap(([name, kind, help, overrides]): Row[] => [
+      [`${name}-add`, kind, `Add or update a ${help}`, overrides ?? {}],
       [`${name}-rm`, kind, `Remove a ${help}`],
     ]),
   ),
 ]);
 
-function sorted(flags: readonly DockerFlag[]): readonly DockerFlag[] {
+function sortByName(flags: readonly DockerFlag[]): readonly DockerFlag[] {
   return [...flags].sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
-function capital(text: string): string {
+function capitalize(text: string): string {
   return text.charAt(0).toUpperCase() + text.slice(1);
 }

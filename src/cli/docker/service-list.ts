@@ -1,8 +1,8 @@
 import type { JsonObject } from "../../lib/util/json.ts";
 import type { DockerCommand } from "./command.ts";
-import { filtersIn, LIST_FLAGS, printList, type Row } from "./format.ts";
-import { at, listIn, numberIn, objectIn, textIn } from "./json.ts";
-import { compareNaturally, shortId } from "./shown.ts";
+import { parseFilterFlags, LIST_FLAGS, printList, type Row } from "./format.ts";
+import { getAtPath, getArrayAt, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
+import { compareNaturally, shortId } from "./display.ts";
 
 const LISTING = {
   columns: { ID: "ID", Name: "NAME", Mode: "MODE", Replicas: "REPLICAS", Image: "IMAGE", Ports: "PORTS" },
@@ -15,7 +15,7 @@ export const serviceList: DockerCommand = {
   least: 0,
   most: 0,
   async run(call) {
-    printList(call, (await call.api.list("/services", { query: { status: "true" }, filters: filtersIn(call.flags) })).map(serviceRow).sort(byName), LISTING);
+    printList(call, (await call.api.list("/services", { query: { status: "true" }, filters: parseFilterFlags(call.flags) })).map(serviceRow).sort(byName), LISTING);
     return 0;
   },
 };
@@ -32,17 +32,17 @@ function byName(a: Row, b: Row): number {
 const MODES: Readonly<Record<string, string>> = { Replicated: "replicated", Global: "global", ReplicatedJob: "replicated job", GlobalJob: "global job" };
 
 function serviceRow(service: JsonObject): Row {
-  const [mode = "Replicated"] = Object.keys(objectIn(service, "Spec.Mode"));
-  const [running, desired, completed] = ["RunningTasks", "DesiredTasks", "CompletedTasks"].map((name) => numberIn(service, `ServiceStatus.${name}`));
-  const most = numberIn(service, "Spec.TaskTemplate.Placement.MaxReplicas");
-  const total = mode === "ReplicatedJob" ? numberIn(service, "Spec.Mode.ReplicatedJob.TotalCompletions", 1) : (desired ?? 0) + (completed ?? 0);
+  const [mode = "Replicated"] = Object.keys(getObjectAt(service, "Spec.Mode"));
+  const [running, desired, completed] = ["RunningTasks", "DesiredTasks", "CompletedTasks"].map((name) => getNumberAt(service, `ServiceStatus.${name}`));
+  const maxReplicas = getNumberAt(service, "Spec.TaskTemplate.Placement.MaxReplicas");
+  const total = mode === "ReplicatedJob" ? getNumberAt(service, "Spec.Mode.ReplicatedJob.TotalCompletions", 1) : (desired ?? 0) + (completed ?? 0);
   return {
-    ID: shortId(textIn(service, "ID")),
-    Name: textIn(service, "Spec.Name"),
+    ID: shortId(getStringAt(service, "ID")),
+    Name: getStringAt(service, "Spec.Name"),
     Mode: MODES[mode] ?? "",
-    Replicas: `${running}/${desired}${most > 0 ? ` (max ${most} per node)` : ""}${mode.endsWith("Job") ? ` (${completed}/${total} completed)` : ""}`,
-    Image: textIn(service, "Spec.TaskTemplate.ContainerSpec.Image").replace(/@sha256:[0-9a-f]{64}$/, ""),
-    Ports: portsOf(service),
+    Replicas: `${running}/${desired}${maxReplicas > 0 ? ` (max ${maxReplicas} per node)` : ""}${mode.endsWith("Job") ? ` (${completed}/${total} completed)` : ""}`,
+    Image: getStringAt(service, "Spec.TaskTemplate.ContainerSpec.Image").replace(/@sha256:[0-9a-f]{64}$/, ""),
+    Ports: formatPorts(service),
   };
 }
 
@@ -52,11 +52,11 @@ interface Port {
   readonly protocol: string;
 }
 
-/** `*:8080->80/tcp`; those that follow each other on both sides are one range. */
-function portsOf(service: JsonObject): string {
-  const ports = (at(service, "Endpoint.Ports") === undefined ? [] : listIn(service, "Endpoint.Ports"))
-    .filter((port) => textIn(port, "PublishMode") !== "host")
-    .map((port): Port => ({ published: numberIn(port, "PublishedPort"), target: numberIn(port, "TargetPort"), protocol: textIn(port, "Protocol") }))
+/** Formats published ports as `*:8080->80/tcp`, merging consecutive ports into ranges. */
+function formatPorts(service: JsonObject): string {
+  const ports = (getAtPath(service, "Endpoint.Ports") === undefined ? [] : getArrayAt(service, "Endpoint.Ports"))
+    .filter((port) => getStringAt(port, "PublishMode") !== "host")
+    .map((port): Port => ({ published: getNumberAt(port, "PublishedPort"), target: getNumberAt(port, "TargetPort"), protocol: getStringAt(port, "Protocol") }))
     .sort((a, b) => (a.protocol === b.protocol ? a.published - b.published : a.protocol < b.protocol ? -1 : 1));
   const ranges: Port[][] = [];
   for (const port of ports) {
@@ -65,10 +65,10 @@ function portsOf(service: JsonObject): string {
       ranges.at(-1)?.push(port);
     else ranges.push([port]);
   }
-  return ranges.map((range) => `*:${span(range, "published")}->${span(range, "target")}/${range[0]?.protocol}`).join(", ");
+  return ranges.map((range) => `*:${formatRange(range, "published")}->${formatRange(range, "target")}/${range[0]?.protocol}`).join(", ");
 }
 
-function span(range: readonly Port[], side: "published" | "target"): string {
+function formatRange(range: readonly Port[], side: "published" | "target"): string {
   const [first, last] = [range[0]?.[side], range.at(-1)?.[side]];
   return first === last ? String(first) : `${first}-${last}`;
 }

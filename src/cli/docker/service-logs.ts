@@ -1,12 +1,15 @@
 import { FrameReader } from "../../lib/docker-client/index.ts";
-import type { DockerCall, DockerCommand } from "./command.ts";
-import { EngineRefusal } from "./engine-api.ts";
-import { numberIn, objectIn, textIn } from "./json.ts";
+import type { DockerCommandContext, DockerCommand } from "./command.ts";
+import { EngineResponseError } from "./engine-api.ts";
+import { getNumberAt, getObjectAt, getStringAt } from "./json.ts";
 
-/** `web.1.2ca6a8ee4a29@node-1`, of the task whose ids stand before a line. */
-const WRITER = /^(\S+Z )?com\.docker\.swarm\.node\.id=[^,]*,com\.docker\.swarm\.service\.id=[^,]*,com\.docker\.swarm\.task\.id=(\S*) /;
-const ERRORS = 2;
-const FAULT = 3;
+/**
+ * Matches the node, service and task IDs that prefix a log line. They are displayed as
+ * `web.1.2ca6a8ee4a29@node-1`.
+ */
+const LOG_PREFIX = /^(\S+Z )?com\.docker\.swarm\.node\.id=[^,]*,com\.docker\.swarm\.service\.id=[^,]*,com\.docker\.swarm\.task\.id=(\S*) /;
+const STDERR_STREAM = 2;
+const SYSTEM_ERROR_STREAM = 3;
 
 export const serviceLogs: DockerCommand = {
   usage: "service logs [OPTIONS] SERVICE|TASK",
@@ -35,7 +38,7 @@ export const serviceLogs: DockerCommand = {
       since: flags.string("since"),
       tail: flags.string("tail", "all"),
     };
-    const writers = new Writers(call);
+    const formatter = new LogLineFormatter(call);
     let message = await api.open(`/services/${encodeURIComponent(name)}/logs`, query);
     if (message.statusCode === 404) {
       message.resume();
@@ -43,18 +46,18 @@ export const serviceLogs: DockerCommand = {
     }
     if (message.statusCode !== 200) {
       message.resume();
-      throw new EngineRefusal(message.statusCode ?? 500, message.statusCode === 404 ? `no such task or service: ${name}` : `status ${message.statusCode}`);
+      throw new EngineResponseError(message.statusCode ?? 500, message.statusCode === 404 ? `no such task or service: ${name}` : `status ${message.statusCode}`);
     }
     const frames = new FrameReader();
-    for await (const piece of message) {
-      for (const { stream, payload } of frames.take(piece as Buffer)) {
+    for await (const chunk of message) {
+      for (const { stream, payload } of frames.take(chunk as Buffer)) {
         const text = payload.toString("utf8");
-        if (stream === FAULT) {
+        if (stream === SYSTEM_ERROR_STREAM) {
           terminal.error(text.trimEnd());
           return 1;
         }
-        const line = await writers.shown(text);
-        if (stream === ERRORS) terminal.error(line.replace(/\n$/, ""));
+        const line = await formatter.format(text);
+        if (stream === STDERR_STREAM) terminal.error(line.replace(/\n$/, ""));
         else terminal.write(line);
       }
     }
@@ -62,33 +65,33 @@ export const serviceLogs: DockerCommand = {
   },
 };
 
-/** Puts names in place of the ids that stand before lines. */
-class Writers {
-  readonly #call: DockerCall;
+/** Replaces the IDs that prefix each log line with names. */
+class LogLineFormatter {
+  readonly #call: DockerCommandContext;
   readonly #names = new Map<string, string>();
 
-  constructor(call: DockerCall) {
+  constructor(call: DockerCommandContext) {
     this.#call = call;
   }
 
-  async shown(line: string): Promise<string> {
-    const found = WRITER.exec(line);
+  async format(line: string): Promise<string> {
+    const found = LOG_PREFIX.exec(line);
     if (found === null) return line;
     const [all, time = "", taskId = ""] = found;
     const text = line.slice(all.length);
     if (this.#call.flags.bool("raw")) return `${time}${text}`;
-    const name = this.#names.get(taskId) ?? (await this.#nameOf(taskId));
+    const name = this.#names.get(taskId) ?? (await this.#resolveTaskName(taskId));
     this.#names.set(taskId, name);
     return `${time}${name}    | ${text}`;
   }
 
-  async #nameOf(taskId: string): Promise<string> {
+  async #resolveTaskName(taskId: string): Promise<string> {
     const { api, flags } = this.#call;
     const task = await api.object(`/tasks/${taskId}`);
-    const service = await api.object(`/services/${textIn(task, "ServiceID")}`);
-    const node = await api.object(`/nodes/${textIn(task, "NodeID")}`);
-    const slot = numberIn(task, "Slot") || textIn(task, "NodeID");
+    const service = await api.object(`/services/${getStringAt(task, "ServiceID")}`);
+    const node = await api.object(`/nodes/${getStringAt(task, "NodeID")}`);
+    const slot = getNumberAt(task, "Slot") || getStringAt(task, "NodeID");
     const id = flags.bool("no-task-ids") ? "" : `.${flags.bool("no-trunc") ? taskId : taskId.slice(0, 12)}`;
-    return `${textIn(objectIn(service, "Spec"), "Name")}.${slot}${id}@${textIn(objectIn(node, "Description"), "Hostname")}`;
+    return `${getStringAt(getObjectAt(service, "Spec"), "Name")}.${slot}${id}@${getStringAt(getObjectAt(node, "Description"), "Hostname")}`;
   }
 }

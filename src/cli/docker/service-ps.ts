@@ -1,8 +1,8 @@
 import type { JsonObject } from "../../lib/util/json.ts";
 import type { DockerCommand } from "./command.ts";
-import { EngineRefusal } from "./engine-api.ts";
-import { filtersIn } from "./format.ts";
-import { textIn } from "./json.ts";
+import { EngineResponseError } from "./engine-api.ts";
+import { parseFilterFlags } from "./format.ts";
+import { getStringAt } from "./json.ts";
 import { printTasks, TASK_LIST_FLAGS } from "./task-list.ts";
 
 export const servicePs: DockerCommand = {
@@ -18,12 +18,12 @@ export const servicePs: DockerCommand = {
       try {
         found.push(await api.object(`/services/${encodeURIComponent(name)}`));
       } catch (error) {
-        if (!(error instanceof EngineRefusal) || error.status !== 404) throw error;
+        if (!(error instanceof EngineResponseError) || error.status !== 404) throw error;
         missing.push(`no such service: ${name}`);
       }
     }
     if (found.length > 0) {
-      const filters = { ...filtersIn(flags), service: found.map((service) => textIn(service, "ID")) };
+      const filters = { ...parseFilterFlags(flags), service: found.map((service) => getStringAt(service, "ID")) };
       await printTasks(call, await api.list("/tasks", { filters }), flags.bool("no-trunc") || flags.bool("quiet"));
     }
     if (missing.length === 0) return 0;

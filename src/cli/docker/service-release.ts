@@ -1,6 +1,6 @@
 import { isJsonObject } from "../../lib/util/json.ts";
 import type { DockerCommand } from "./command.ts";
-import { listIn, textIn } from "./json.ts";
+import { getArrayAt, getStringAt } from "./json.ts";
 
 export const serviceRelease: DockerCommand = {
   usage: "service release [OPTIONS] SERVICE[.SLOT]",
@@ -18,9 +18,9 @@ the old task keeps running there until the node reconnects.
   async run({ args: [name = ""], api, flags, terminal }) {
     const [, service = name, slot] = /^(.+)\.(\d+)$/.exec(name) ?? [];
     const query = { ...(slot === undefined ? {} : { slot }), ...(flags.has("node") ? { node: flags.string("node") } : {}) };
-    const result = await api.ask("POST", `/services/${encodeURIComponent(service)}/release`, { query });
-    for (const entry of listIn(result, "released").filter(isJsonObject)) {
-      const [slotName, from, to] = [textIn(entry, "slot"), textIn(entry, "from"), textIn(entry, "to")];
+    const result = await api.request("POST", `/services/${encodeURIComponent(service)}/release`, { query });
+    for (const entry of getArrayAt(result, "released").filter(isJsonObject)) {
+      const [slotName, from, to] = [getStringAt(entry, "slot"), getStringAt(entry, "from"), getStringAt(entry, "to")];
       terminal.print(to === "" ? `${slotName} released from ${from}` : `${slotName} bound to ${to}`);
     }
     return 0;

@@ -1,15 +1,15 @@
 import { isJsonObject, type JsonObject } from "../../lib/util/json.ts";
 import type { DockerCommand } from "./command.ts";
 import { awaitService } from "./converge.ts";
-import { listIn, numberIn, textIn } from "./json.ts";
+import { getArrayAt, getNumberAt, getStringAt } from "./json.ts";
 import { UPDATE_FLAGS } from "./service-flags.ts";
-import { humanDuration } from "./shown.ts";
-import { dockerTable } from "./table.ts";
-import { KINDS, thing } from "./things.ts";
+import { humanDuration } from "./display.ts";
+import { formatDockerTable } from "./table.ts";
+import { SWARM_OBJECT_KINDS, getSwarmObject } from "./objects.ts";
 
 export const serviceVersions: DockerCommand = {
   usage: "service versions SERVICE",
-  help: "List the versions that a service can return to, the newest first",
+  help: "List the versions that a service can be rolled back to, newest first",
   flags: [],
   least: 1,
   most: 1,
@@ -19,30 +19,30 @@ export const serviceVersions: DockerCommand = {
     const now = realClock.wall();
     const rows = versions.map((version) => {
       const container = "Spec.TaskTemplate.ContainerSpec";
-      const command = [...listIn(version, `${container}.Command`), ...listIn(version, `${container}.Args`)].join(" ");
+      const command = [...getArrayAt(version, `${container}.Command`), ...getArrayAt(version, `${container}.Args`)].join(" ");
       return [
-        String(numberIn(version, "Number")),
-        `${humanDuration(now - parseJsonTime(textIn(version, "ReplacedAt")))} ago`,
-        textIn(version, `${container}.Image`),
+        String(getNumberAt(version, "Number")),
+        `${humanDuration(now - parseJsonTime(getStringAt(version, "ReplacedAt")))} ago`,
+        getStringAt(version, `${container}.Image`),
         command,
       ];
     });
-    terminal.write(dockerTable([["VERSION", "REPLACED", "IMAGE", "COMMAND"], ...rows]));
+    terminal.write(formatDockerTable([["VERSION", "REPLACED", "IMAGE", "COMMAND"], ...rows]));
     return 0;
   },
 };
 
 export const servicePromote: DockerCommand = {
   usage: "service promote [OPTIONS] SERVICE",
-  help: "Update the other tasks of a service whose update waits after its canaries",
+  help: "Resume an update that is paused after its canaries, and update the remaining tasks",
   flags: UPDATE_FLAGS.filter(({ name }) => name === "detach" || name === "quiet"),
   least: 1,
   most: 1,
   async run(call) {
     const { args, api, terminal, flags } = call;
     const [name = ""] = args;
-    const id = textIn(await thing(call, KINDS.service, name), "ID");
-    await api.ask("POST", `/services/${id}/promote`);
+    const id = getStringAt(await getSwarmObject(call, SWARM_OBJECT_KINDS.service, name), "ID");
+    await api.request("POST", `/services/${id}/promote`);
     terminal.print(name);
     return flags.bool("detach") ? 0 : awaitService(api, id, flags.bool("quiet") ? { ...terminal, print: () => undefined } : terminal);
   },
@@ -50,22 +50,20 @@ export const servicePromote: DockerCommand = {
 
 export const serviceRebalance: DockerCommand = {
   usage: "service rebalance [OPTIONS] [SERVICE...]",
-  help: `Move tasks to nodes with more room, as after a node has joined
-
-Without a service it looks at all of them. A service with the label kvorum.rebalance=auto does it by itself.`,
-  flags: [{ name: "dry-run", kind: "bool", help: "Show which tasks would move, and move none" }],
+  help: "Move tasks to nodes with more free capacity, for example after adding a node\n\nIf no service is specified, all services are rebalanced. Services with the label kvorum.rebalance=auto are rebalanced automatically.",
+  flags: [{ name: "dry-run", kind: "bool", help: "Show which tasks would move without moving them" }],
   least: 0,
   async run({ args, api, terminal, flags }) {
-    const isDry = flags.bool("dry-run");
-    const plan = await api.ask(isDry ? "GET" : "POST", "/swarm/rebalance", { query: { service: args } });
-    const moves = listIn(plan, "moves").filter(isJsonObject);
-    for (const move of moves) terminal.print(moveText(move, isDry));
+    const isDryRun = flags.bool("dry-run");
+    const plan = await api.request(isDryRun ? "GET" : "POST", "/swarm/rebalance", { query: { service: args } });
+    const moves = getArrayAt(plan, "moves").filter(isJsonObject);
+    for (const move of moves) terminal.print(formatMove(move, isDryRun));
     if (moves.length === 0) terminal.print("No task has to move");
-    for (const one of listIn(plan, "fixed").filter(isJsonObject)) terminal.print(`${textIn(one, "service")} stays as it is: ${textIn(one, "because")}`);
+    for (const one of getArrayAt(plan, "fixed").filter(isJsonObject)) terminal.print(`${getStringAt(one, "service")} stays as it is: ${getStringAt(one, "because")}`);
     return 0;
   },
 };
 
-function moveText(move: JsonObject, isDry: boolean): string {
-  return `${textIn(move, "task")} ${isDry ? "would move" : "moves"} from ${textIn(move, "from")} to ${textIn(move, "to")}`;
+function formatMove(move: JsonObject, isDryRun: boolean): string {
+  return `${getStringAt(move, "task")} ${isDryRun ? "would move" : "moves"} from ${getStringAt(move, "from")} to ${getStringAt(move, "to")}`;
 }

@@ -1,5 +1,5 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { DockerCall, DockerCommand } from "./command.ts";
+import type { DockerCommandContext, DockerCommand } from "./command.ts";
 import type { DockerFlag } from "./flags.ts";
 import { WITH_REGISTRY_AUTH } from "./registry-auth.ts";
 
@@ -7,14 +7,12 @@ const FILES: DockerFlag = { name: "compose-file", short: "c", kind: "strings", h
 
 export const stackDeploy: DockerCommand = {
   usage: "stack deploy [OPTIONS] STACK",
-  help: `Deploy a new stack or update an existing stack
-
-Several files are laid over each other: what a later one says counts.`,
+  help: "Deploy a new stack or update an existing stack\n\nMultiple Compose files are merged, and later files override earlier ones.",
   flags: [
     FILES,
     { name: "detach", short: "d", kind: "bool", help: "Exit immediately; the command never waits for the services to converge" },
     { name: "prune", kind: "bool", help: "Prune services that are no longer referenced" },
-    { name: "resolve-image", kind: "string", help: 'Taken for the sake of scripts ("always", "changed", "never"): images are used as they are named' },
+    { name: "resolve-image", kind: "string", help: "Accepted for compatibility (\"always\", \"changed\", \"never\"); image names are always used as written" },
     WITH_REGISTRY_AUTH,
   ],
   least: 1,
@@ -24,7 +22,7 @@ Several files are laid over each other: what a later one says counts.`,
     if (!/\S/.test(name)) throw new BadRequestError(`invalid stack name: ${JSON.stringify(name)}`);
     const resolves = call.flags.string("resolve-image", "always");
     if (!["always", "changed", "never"].includes(resolves)) throw new BadRequestError(`Invalid option ${resolves} for flag --resolve-image`);
-    const stack = await loaded(call);
+    const stack = await loadComposeFiles(call);
     const { deploy } = await import("./compose/deploy.ts");
     await deploy({ call, stack, name, prunes: call.flags.bool("prune") });
     return 0;
@@ -38,18 +36,18 @@ export const stackConfig: DockerCommand = {
   least: 0,
   most: 0,
   async run(call) {
-    const { compose } = await loaded(call);
-    const { composeText } = await import("./compose/print.ts");
+    const { compose } = await loadComposeFiles(call);
+    const { formatComposeFile: composeText } = await import("./compose/print.ts");
     call.terminal.write(composeText(compose));
     return 0;
   },
 };
 
-/** What the files say. Keys that have no effect are named. */
-async function loaded({ flags, terminal }: DockerCall): Promise<import("./compose/load.ts").Stack> {
+/** Loads the Compose files and warns about ignored keys. */
+async function loadComposeFiles({ flags, terminal }: DockerCommandContext): Promise<import("./compose/load.ts").Stack> {
   const files = flags.strings("compose-file");
   if (files.length === 0) throw new BadRequestError("Please specify a Compose file (with --compose-file)");
-  const [{ loadStack }, { WITHOUT_EFFECT }] = await Promise.all([import("./compose/load.ts"), import("./compose/schema.ts")]);
+  const [{ loadStack }, { IGNORED_SERVICE_KEYS: WITHOUT_EFFECT }] = await Promise.all([import("./compose/load.ts"), import("./compose/schema.ts")]);
   const stack = await loadStack(files, terminal);
   const services = Object.values(stack.compose.services ?? {});
   const ignored = WITHOUT_EFFECT.filter((key) => services.some((service) => service[key] !== undefined));

@@ -1,19 +1,19 @@
 import type { JsonObject } from "../../lib/util/json.ts";
-import type { DockerCall, DockerCommand } from "./command.ts";
-import { EngineRefusal } from "./engine-api.ts";
-import { filtersIn, LIST_FLAGS, printList } from "./format.ts";
-import { objectIn, textIn } from "./json.ts";
+import type { DockerCommandContext, DockerCommand } from "./command.ts";
+import { EngineResponseError } from "./engine-api.ts";
+import { parseFilterFlags, LIST_FLAGS, printList } from "./format.ts";
+import { getObjectAt, getStringAt } from "./json.ts";
 import { printServices } from "./service-list.ts";
-import { compareNaturally } from "./shown.ts";
+import { compareNaturally } from "./display.ts";
 import { printTasks, TASK_LIST_FLAGS } from "./task-list.ts";
 
-/** What belongs to a stack carries its name here. */
+/** Label that holds the name of the stack that a resource belongs to. */
 const NAMESPACE = "com.docker.stack.namespace";
 
-const filterOf = (stack: string): { readonly label: readonly string[] } => ({ label: [`${NAMESPACE}=${stack}`] });
+const buildStackFilter = (stack: string): { readonly label: readonly string[] } => ({ label: [`${NAMESPACE}=${stack}`] });
 
-function servicesOf({ api }: DockerCall, stack: string): Promise<readonly JsonObject[]> {
-  return api.list("/services", { query: { status: "true" }, filters: filterOf(stack) });
+function listStackServices({ api }: DockerCommandContext, stack: string): Promise<readonly JsonObject[]> {
+  return api.list("/services", { query: { status: "true" }, filters: buildStackFilter(stack) });
 }
 
 export const stackList: DockerCommand = {
@@ -25,7 +25,7 @@ export const stackList: DockerCommand = {
   async run(call) {
     const counts = new Map<string, number>();
     for (const service of await call.api.list("/services", { filters: { label: [NAMESPACE] } })) {
-      const name = String(objectIn(service, "Spec.Labels")[NAMESPACE] ?? "");
+      const name = String(getObjectAt(service, "Spec.Labels")[NAMESPACE] ?? "");
       counts.set(name, (counts.get(name) ?? 0) + 1);
     }
     const rows = [...counts].sort(([a], [b]) => compareNaturally(a, b)).map(([Name, count]) => ({ Name, Services: String(count), Orchestrator: "Swarm" }));
@@ -42,8 +42,8 @@ export const stackServices: DockerCommand = {
   most: 1,
   async run(call) {
     const [stack = ""] = call.args;
-    const given = filtersIn(call.flags);
-    const filters = { ...given, label: [...(given["label"] ?? []), ...filterOf(stack).label] };
+    const userFilters = parseFilterFlags(call.flags);
+    const filters = { ...userFilters, label: [...(userFilters["label"] ?? []), ...buildStackFilter(stack).label] };
     const services = await call.api.list("/services", { query: { status: "true" }, filters });
     if (services.length === 0) call.terminal.error(`Nothing found in stack: ${stack}`);
     else printServices(call, services);
@@ -59,12 +59,12 @@ export const stackPs: DockerCommand = {
   most: 1,
   async run(call) {
     const [stack = ""] = call.args;
-    const services = await servicesOf(call, stack);
+    const services = await listStackServices(call, stack);
     if (services.length === 0) {
       call.terminal.error(`nothing found in stack: ${stack}`);
       return 1;
     }
-    const filters = { ...filtersIn(call.flags), service: services.map((service) => textIn(service, "ID")) };
+    const filters = { ...parseFilterFlags(call.flags), service: services.map((service) => getStringAt(service, "ID")) };
     await printTasks(call, await call.api.list("/tasks", { filters }));
     return 0;
   },
@@ -78,21 +78,21 @@ export const stackRemove: DockerCommand = {
   async run(call) {
     const failed: string[] = [];
     for (const stack of call.args) {
-      const all = { service: await servicesOf(call, stack), ...(await besides(call, stack)) };
+      const all = { service: await listStackServices(call, stack), ...(await listOtherResources(call, stack)) };
       if (Object.values(all).every((rows) => rows.length === 0)) {
         call.terminal.error(`Nothing found in stack: ${stack}`);
         continue;
       }
-      // Services first: what they use cannot go before them.
+      // Remove services first, because resources cannot be removed while they are in use.
       for (const [kind, rows] of Object.entries(all)) {
-        for (const row of [...rows].sort((a, b) => compareNaturally(nameOf(a), nameOf(b)))) {
-          call.terminal.print(`Removing ${kind} ${nameOf(row)}`);
-          const id = textIn(row, "ID") || textIn(row, "Id");
+        for (const row of [...rows].sort((a, b) => compareNaturally(getName(a), getName(b)))) {
+          call.terminal.print(`Removing ${kind} ${getName(row)}`);
+          const id = getStringAt(row, "ID") || getStringAt(row, "Id");
           try {
-            await call.api.ask("DELETE", `/${kind}s/${id}`);
+            await call.api.request("DELETE", `/${kind}s/${id}`);
           } catch (error) {
-            if (!(error instanceof EngineRefusal)) throw error;
-            call.terminal.error(`Failed to remove ${kind} ${id}: ${error.shown}`);
+            if (!(error instanceof EngineResponseError)) throw error;
+            call.terminal.error(`Failed to remove ${kind} ${id}: ${error.displayMessage}`);
             if (!failed.includes(stack)) failed.push(stack);
           }
         }
@@ -103,11 +103,11 @@ export const stackRemove: DockerCommand = {
   },
 };
 
-async function besides({ api }: DockerCall, stack: string): Promise<Readonly<Record<"secret" | "config" | "network", readonly JsonObject[]>>> {
-  const question = { filters: filterOf(stack) };
-  return { secret: await api.list("/secrets", question), config: await api.list("/configs", question), network: await api.list("/networks", question) };
+async function listOtherResources({ api }: DockerCommandContext, stack: string): Promise<Readonly<Record<"secret" | "config" | "network", readonly JsonObject[]>>> {
+  const options = { filters: buildStackFilter(stack) };
+  return { secret: await api.list("/secrets", options), config: await api.list("/configs", options), network: await api.list("/networks", options) };
 }
 
-function nameOf(row: JsonObject): string {
-  return textIn(row, "Spec.Name") || textIn(row, "Name");
+function getName(row: JsonObject): string {
+  return getStringAt(row, "Spec.Name") || getStringAt(row, "Name");
 }

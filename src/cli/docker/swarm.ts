@@ -3,21 +3,21 @@ import { formatDuration } from "../../lib/util/duration.ts";
 import { BadRequestError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
 import type { Flags } from "../flags.ts";
-import { readStdinText, secretOf } from "../input.ts";
-import type { DockerCall, DockerCommand } from "./command.ts";
-import { type EngineApi, type EngineQuestion, EngineRefusal } from "./engine-api.ts";
+import { readStdinText, readSecretArgument } from "../input.ts";
+import type { DockerCommandContext, DockerCommand } from "./command.ts";
+import { type EngineApi, type EngineRequestOptions, EngineResponseError } from "./engine-api.ts";
 import type { DockerFlag } from "./flags.ts";
-import { at, listIn, numberIn, objectIn, textIn } from "./json.ts";
-import { edited, editedPairs } from "./spec/edit.ts";
-import { nanoseconds } from "./spec/policies.ts";
+import { getAtPath, getArrayAt, getNumberAt, getObjectAt, getStringAt } from "./json.ts";
+import { setAtPath, editSpecMap } from "./spec/edit.ts";
+import { getDurationFlagNs } from "./spec/policies.ts";
 import { withNewUnlockKey } from "./unlock-key.ts";
 
-/** How often an agent that is becoming something else is asked whether it is there again, and how long. */
-const ASK_MS = 200;
-const PATIENCE = 150;
+/** Polling interval while waiting for an agent to restart in a new role. */
+const POLL_INTERVAL_MS = 200;
+const MAX_MEMBERSHIP_POLLS = 150;
 const UNLOCK_KEY_TRIES = 50;
 
-export const ADDRESSES: readonly DockerFlag[] = [
+export const SWARM_ADDRESS_FLAGS: readonly DockerFlag[] = [
   { name: "advertise-addr", kind: "string", help: "Advertised address (format: <ip|interface>[:port])" },
   { name: "availability", kind: "string", help: 'Availability of the node ("active"|"pause"|"drain") (default "active")' },
   { name: "data-path-addr", kind: "string", help: "Address or interface to use for data path traffic (format: <ip|interface>)" },
@@ -38,7 +38,7 @@ export const swarmInit: DockerCommand = {
   usage: "swarm init [OPTIONS]",
   help: "Initialize a swarm",
   flags: [
-    ...ADDRESSES,
+    ...SWARM_ADDRESS_FLAGS,
     ...SETTINGS,
     { name: "data-path-port", kind: "uint", help: "Port number to use for data path traffic (1024 - 49151; default 4789)" },
     { name: "default-addr-pool", kind: "strings", help: "Default address pool in CIDR format", value: "ipNet" },
@@ -51,7 +51,7 @@ export const swarmInit: DockerCommand = {
     const { flags, api, terminal } = call;
     const pools = flags.strings("default-addr-pool").flatMap((text) => text.split(","));
     const body = {
-      ...addressesOf(flags),
+      ...parseAddressFlags(flags),
       ForceNewCluster: flags.bool("force-new-cluster"),
       DataPathPort: Number(flags.big("data-path-port") ?? 0n),
       DefaultAddrPool: pools,
@@ -60,9 +60,9 @@ export const swarmInit: DockerCommand = {
       Spec: withSettings({ Labels: {} }, flags),
     };
     const initialize = async (fields: JsonObject): Promise<void> => {
-      await moved(call, "/swarm/init", { body: { ...body, Spec: { ...body.Spec, ...fields } } });
+      await changeMembership(call, "/swarm/init", { body: { ...body, Spec: { ...body.Spec, ...fields } } });
       try {
-        const nodeId = textIn(await api.object("/info"), "Swarm.NodeID");
+        const nodeId = getStringAt(await api.object("/info"), "Swarm.NodeID");
         terminal.print(`Swarm initialized: current node (${nodeId}) is now a manager.\n`);
         await printJoin(call, "worker");
         await printJoin(call, "manager");
@@ -78,13 +78,13 @@ export const swarmInit: DockerCommand = {
 export const swarmJoin: DockerCommand = {
   usage: "swarm join [OPTIONS] HOST:PORT",
   help: "Join a swarm as a node and/or manager",
-  flags: [...ADDRESSES, { name: "token", kind: "string", help: "Token for entry into the swarm, @FILE, or - for standard input" }],
+  flags: [...SWARM_ADDRESS_FLAGS, { name: "token", kind: "string", help: "Token for entry into the swarm, @FILE, or - for standard input" }],
   least: 1,
   most: 1,
   async run(call) {
     const { flags, api, args, terminal } = call;
-    await moved(call, "/swarm/join", { body: { ...addressesOf(flags), RemoteAddrs: [...args], JoinToken: await secretOf(flags.string("token"), terminal) } });
-    const isManager = at(await api.object("/info"), "Swarm.ControlAvailable") === true;
+    await changeMembership(call, "/swarm/join", { body: { ...parseAddressFlags(flags), RemoteAddrs: [...args], JoinToken: await readSecretArgument(flags.string("token"), terminal) } });
+    const isManager = getAtPath(await api.object("/info"), "Swarm.ControlAvailable") === true;
     terminal.print(`This node joined a swarm as a ${isManager ? "manager" : "worker"}.`);
     return 0;
   },
@@ -97,7 +97,7 @@ export const swarmLeave: DockerCommand = {
   least: 0,
   most: 0,
   async run(call) {
-    await moved(call, "/swarm/leave", { query: call.flags.bool("force") ? { force: "1" } : {} });
+    await changeMembership(call, "/swarm/leave", { query: call.flags.bool("force") ? { force: "1" } : {} });
     call.terminal.print("Node left the swarm.");
     return 0;
   },
@@ -121,10 +121,10 @@ export const swarmJoinToken: DockerCommand = {
     }
     if (flags.bool("rotate")) {
       const swarm = await api.object("/swarm");
-      await update(call, swarm, objectIn(swarm, "Spec"), { [`rotate${role === "worker" ? "Worker" : "Manager"}Token`]: "true" });
+      await update(call, swarm, getObjectAt(swarm, "Spec"), { [`rotate${role === "worker" ? "Worker" : "Manager"}Token`]: "true" });
       if (!flags.bool("quiet")) terminal.print(`Successfully rotated ${role} join token.\n`);
     }
-    if (flags.bool("quiet")) terminal.print(textIn(await api.object("/swarm"), `JoinTokens.${role === "worker" ? "Worker" : "Manager"}`));
+    if (flags.bool("quiet")) terminal.print(getStringAt(await api.object("/swarm"), `JoinTokens.${role === "worker" ? "Worker" : "Manager"}`));
     else await printJoin(call, role);
     return 0;
   },
@@ -139,8 +139,8 @@ export const swarmUpdate: DockerCommand = {
   async run(call) {
     const { flags, api, terminal } = call;
     const swarm = await api.object("/swarm");
-    const before = at(swarm, "Spec.EncryptionConfig.AutoLockManagers") === true;
-    const spec = withSettings(objectIn(swarm, "Spec"), flags);
+    const before = getAtPath(swarm, "Spec.EncryptionConfig.AutoLockManagers") === true;
+    const spec = withSettings(getObjectAt(swarm, "Spec"), flags);
     const turnsAutolockOn = flags.bool("autolock") && !before;
     const apply = async (fields: JsonObject): Promise<void> => {
       await update(call, swarm, { ...spec, ...fields }, {});
@@ -161,9 +161,9 @@ export const swarmCa: DockerCommand = {
   help: "Display and rotate the root CA",
   flags: [
     { name: "cert-expiry", kind: "duration", help: "Validity period for node certificates (ns|us|ms|s|m|h) (default 2160h0m0s)" },
-    { name: "detach", short: "d", kind: "bool", help: "Exit immediately: the new root CA is in force at once" },
+    { name: "detach", short: "d", kind: "bool", help: "Exit immediately; the new root CA takes effect without delay" },
     { name: "quiet", short: "q", kind: "bool", help: "Do not print the new certificate" },
-    { name: "rotate", kind: "bool", help: "Rotate the swarm CA: join tokens change with it" },
+    { name: "rotate", kind: "bool", help: "Rotate the swarm CA, which also changes the join tokens" },
   ],
   least: 0,
   most: 0,
@@ -172,12 +172,12 @@ export const swarmCa: DockerCommand = {
     const swarm = await api.object("/swarm");
     if (!flags.bool("rotate")) {
       if (flags.has("cert-expiry")) throw new BadRequestError("`--cert-expiry` flag requires the `--rotate` flag to update the CA");
-      terminal.write(textIn(swarm, "TLSInfo.TrustRoot"));
+      terminal.write(getStringAt(swarm, "TLSInfo.TrustRoot"));
       return 0;
     }
-    const spec = withSettings(objectIn(swarm, "Spec"), flags);
-    await update(call, swarm, edited(spec, "CAConfig.ForceRotate", numberIn(spec, "CAConfig.ForceRotate") + 1), {});
-    if (!flags.bool("detach") && !flags.bool("quiet")) terminal.write(textIn(await api.object("/swarm"), "TLSInfo.TrustRoot"));
+    const spec = withSettings(getObjectAt(swarm, "Spec"), flags);
+    await update(call, swarm, setAtPath(spec, "CAConfig.ForceRotate", getNumberAt(spec, "CAConfig.ForceRotate") + 1), {});
+    if (!flags.bool("detach") && !flags.bool("quiet")) terminal.write(getStringAt(await api.object("/swarm"), "TLSInfo.TrustRoot"));
     return 0;
   },
 };
@@ -194,7 +194,7 @@ export const swarmUnlockKey: DockerCommand = {
   async run(call) {
     const { flags, api, terminal } = call;
     const show = async (): Promise<void> => {
-      const key = textIn(await api.object("/swarm/unlockkey"), "UnlockKey");
+      const key = getStringAt(await api.object("/swarm/unlockkey"), "UnlockKey");
       if (key === "") throw new BadRequestError("no unlock key is set");
       if (flags.bool("quiet")) terminal.print(key);
       else await printUnlockKey(call);
@@ -204,9 +204,9 @@ export const swarmUnlockKey: DockerCommand = {
       return 0;
     }
     const swarm = await api.object("/swarm");
-    if (at(swarm, "Spec.EncryptionConfig.AutoLockManagers") !== true) throw new BadRequestError("cannot rotate because autolock is not turned on");
+    if (getAtPath(swarm, "Spec.EncryptionConfig.AutoLockManagers") !== true) throw new BadRequestError("cannot rotate because autolock is not turned on");
     await withNewUnlockKey(terminal, async (fields) => {
-      await update(call, swarm, { ...objectIn(swarm, "Spec"), ...fields }, { rotateManagerUnlockKey: "true" });
+      await update(call, swarm, { ...getObjectAt(swarm, "Spec"), ...fields }, { rotateManagerUnlockKey: "true" });
       if (!flags.bool("quiet")) terminal.print("Successfully rotated manager unlock key.\n");
       await show();
     });
@@ -222,18 +222,18 @@ export const swarmUnlock: DockerCommand = {
   most: 0,
   async run(call) {
     const { api, terminal } = call;
-    const state = textIn(await api.object("/info"), "Swarm.LocalNodeState");
+    const state = getStringAt(await api.object("/info"), "Swarm.LocalNodeState");
     if (state === "inactive") throw new BadRequestError("Error: This node is not part of a swarm");
     if (state !== "locked") throw new BadRequestError("Error: swarm is not locked");
     terminal.write("Please enter unlock key: ");
     const key = (await readStdinText(terminal)).split("\n")[0] ?? "";
     terminal.print("");
-    await moved(call, "/swarm/unlock", { body: { UnlockKey: key.trim() } });
+    await changeMembership(call, "/swarm/unlock", { body: { UnlockKey: key.trim() } });
     return 0;
   },
 };
 
-export function addressesOf(flags: Flags): Readonly<Record<"ListenAddr" | "AdvertiseAddr" | "DataPathAddr" | "Availability", string>> {
+export function parseAddressFlags(flags: Flags): Readonly<Record<"ListenAddr" | "AdvertiseAddr" | "DataPathAddr" | "Availability", string>> {
   const availability = flags.string("availability", "active").toLowerCase();
   if (!["active", "pause", "drain"].includes(availability))
     throw new BadRequestError(`invalid availability ${JSON.stringify(flags.string("availability"))}, only active, pause and drain are supported`);
@@ -245,37 +245,37 @@ export function addressesOf(flags: Flags): Readonly<Record<"ListenAddr" | "Adver
   };
 }
 
-/** Swarm's port where none is said. */
+/** Appends the default Swarm port if the address has none. */
 function withPort(address: string): string {
   return /^(\[.*\]|[^:]*)$/.test(address) ? `${address}:2377` : address;
 }
 
 function withSettings(spec: JsonObject, flags: Flags): JsonObject {
-  const given: readonly (readonly [string, number | boolean | undefined])[] = [
+  const settings: readonly (readonly [string, number | boolean | undefined])[] = [
     ["EncryptionConfig.AutoLockManagers", flags.has("autolock") ? flags.bool("autolock") : undefined],
-    ["CAConfig.NodeCertExpiry", nanoseconds(flags, "cert-expiry")],
-    ["Dispatcher.HeartbeatPeriod", nanoseconds(flags, "dispatcher-heartbeat")],
+    ["CAConfig.NodeCertExpiry", getDurationFlagNs(flags, "cert-expiry")],
+    ["Dispatcher.HeartbeatPeriod", getDurationFlagNs(flags, "dispatcher-heartbeat")],
     ["Raft.KeepOldSnapshots", flags.has("max-snapshots") ? Number(flags.big("max-snapshots")) : undefined],
     ["Raft.SnapshotInterval", flags.has("snapshot-interval") ? Number(flags.big("snapshot-interval")) : undefined],
     ["Orchestration.TaskHistoryRetentionLimit", flags.has("task-history-limit") ? flags.int("task-history-limit", 5) : undefined],
   ];
   const grace = flags.big("restart-grace");
   const labels = grace === undefined ? {} : { "kvorum.restart-grace": formatDuration(grace) };
-  const labelled = editedPairs(spec, "Labels", { add: labels, remove: [] });
-  return given.reduce((all, [path, value]) => (value === undefined ? all : edited(all, path, value)), labelled);
+  const labelled = editSpecMap(spec, "Labels", { add: labels, remove: [] });
+  return settings.reduce((all, [path, value]) => (value === undefined ? all : setAtPath(all, path, value)), labelled);
 }
 
-async function restrictAccess({ api }: DockerCall, enabled: boolean): Promise<void> {
+async function restrictAccess({ api }: DockerCommandContext, enabled: boolean): Promise<void> {
   try {
-    await api.ask("POST", "/swarm/restrict", { query: { enabled: String(enabled) } });
+    await api.request("POST", "/swarm/restrict", { query: { enabled: String(enabled) } });
   } catch (error) {
-    if (!(error instanceof EngineRefusal) || error.status !== 404) throw error;
+    if (!(error instanceof EngineResponseError) || error.status !== 404) throw error;
     throw new BadRequestError("The leader does not support --restrict-access: upgrade all managers first");
   }
 }
 
-async function update({ api }: DockerCall, swarm: JsonObject, spec: JsonObject, query: Readonly<Record<string, string>>): Promise<void> {
-  await api.ask("POST", "/swarm/update", { query: { version: numberIn(swarm, "Version.Index"), ...query }, body: spec });
+async function update({ api }: DockerCommandContext, swarm: JsonObject, spec: JsonObject, query: Readonly<Record<string, string>>): Promise<void> {
+  await api.request("POST", "/swarm/update", { query: { version: getNumberAt(swarm, "Version.Index"), ...query }, body: spec });
 }
 
 /**
@@ -283,13 +283,13 @@ async function update({ api }: DockerCall, swarm: JsonObject, spec: JsonObject, 
  * its new role. If the connection is lost instead, because the agent crashed or is an older version,
  * this polls the agent's state (through `later`, if the token changes) and prints a warning.
  */
-export async function moved(
-  { api, terminal }: DockerCall,
+export async function changeMembership(
+  { api, terminal }: DockerCommandContext,
   path: string,
-  { later = api, ...question }: EngineQuestion & { readonly later?: EngineApi },
+  { later = api, ...request }: EngineRequestOptions & { readonly later?: EngineApi },
 ): Promise<void> {
   try {
-    await api.ask("POST", path, question);
+    await api.request("POST", path, request);
   } catch (error) {
     if (!(error instanceof TransportError) || isConnectionRefused(error)) throw error;
     await waitForMembership(later, path);
@@ -302,10 +302,10 @@ async function waitForMembership(api: EngineApi, path: string): Promise<void> {
   const unlocks = path === "/swarm/unlock";
   // Other managers may still be locked, so an unlocked one need not become active.
   const isDone = (state: string): boolean => (path === "/swarm/leave" ? state === "inactive" : unlocks ? state !== "locked" : state === "active");
-  for (let tries = 0; tries < PATIENCE; tries++) {
-    await pause(ASK_MS);
+  for (let tries = 0; tries < MAX_MEMBERSHIP_POLLS; tries++) {
+    await pause(POLL_INTERVAL_MS);
     try {
-      if (isDone(textIn(await api.object("/info"), "Swarm.LocalNodeState"))) return;
+      if (isDone(getStringAt(await api.object("/info"), "Swarm.LocalNodeState"))) return;
     } catch (error) {
       if (error instanceof TransportError) continue;
       if (unlocks) return; // Only an unlocked agent requires a token.
@@ -315,24 +315,27 @@ async function waitForMembership(api: EngineApi, path: string): Promise<void> {
   throw new BadRequestError("The agent closed the connection, and the outcome of the request is unknown. Check its log and `kvorum info`");
 }
 
-async function printJoin({ api, terminal }: DockerCall, role: "worker" | "manager"): Promise<void> {
-  terminal.print(`To add a ${role} to this swarm, run the following command:\n\n    ${await joinCommand(api, role)}\n`);
+async function printJoin({ api, terminal }: DockerCommandContext, role: "worker" | "manager"): Promise<void> {
+  terminal.print(`To add a ${role} to this swarm, run the following command:\n\n    ${await buildJoinCommand(api, role)}\n`);
 }
 
-/** What to run on the machine of a newcomer. */
-export async function joinCommand(api: EngineApi, role: "worker" | "manager"): Promise<string> {
-  const token = textIn(await api.object("/swarm"), `JoinTokens.${role === "worker" ? "Worker" : "Manager"}`);
+/** Returns the command that joins a new node to the swarm. */
+export async function buildJoinCommand(api: EngineApi, role: "worker" | "manager"): Promise<string> {
+  const token = getStringAt(await api.object("/swarm"), `JoinTokens.${role === "worker" ? "Worker" : "Manager"}`);
   const { Swarm: swarm = {} } = await api.object("/info");
-  const own = listIn(swarm, "RemoteManagers").find((manager) => textIn(manager, "NodeID") === textIn(swarm, "NodeID")) ?? listIn(swarm, "RemoteManagers")[0];
-  return `kvorum swarm join --token ${token} ${textIn(own, "Addr")}`;
+  const own = getArrayAt(swarm, "RemoteManagers").find((manager) => getStringAt(manager, "NodeID") === getStringAt(swarm, "NodeID")) ?? getArrayAt(swarm, "RemoteManagers")[0];
+  return `kvorum swarm join --token ${token} ${getStringAt(own, "Addr")}`;
 }
 
-/** Never prints an empty key. An older agent turns autolock on some seconds after `swarm init`. */
-async function printUnlockKey({ api, terminal }: DockerCall): Promise<void> {
-  const read = async (): Promise<string> => textIn(await api.object("/swarm/unlockkey"), "UnlockKey");
+/**
+ * Prints the unlock key, waiting until it is set. Older agents enable autolock a few seconds after
+ * `swarm init`.
+ */
+async function printUnlockKey({ api, terminal }: DockerCommandContext): Promise<void> {
+  const read = async (): Promise<string> => getStringAt(await api.object("/swarm/unlockkey"), "UnlockKey");
   let key = await read();
   for (let tries = 0; key === "" && tries < UNLOCK_KEY_TRIES; tries++) {
-    await pause(ASK_MS);
+    await pause(POLL_INTERVAL_MS);
     key = await read();
   }
   if (key === "")

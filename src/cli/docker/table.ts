@@ -1,7 +1,10 @@
 import { escapeLine } from "../escape.ts";
 
-/** Rows as docker prints them: each column at least ten wide, three blanks between, nothing behind the last one but what it has. */
-export function dockerTable(rawRows: readonly (readonly string[])[]): string {
+/**
+ * Formats a table as Docker does: columns are at least ten characters wide and three spaces apart,
+ * and the last column is not padded.
+ */
+export function formatDockerTable(rawRows: readonly (readonly string[])[]): string {
   const rows = rawRows.map((row) => row.map(escapeLine));
   const widths: number[] = [];
   for (const row of rows) for (const [at, cell] of row.entries()) widths[at] = Math.max(widths[at] ?? 10, [...cell].length + 3);

@@ -1,9 +1,9 @@
 import type { JsonObject } from "../../lib/util/json.ts";
-import type { DockerCall } from "./command.ts";
+import type { DockerCommandContext } from "./command.ts";
 import type { DockerFlag } from "./flags.ts";
 import { LIST_FLAGS, printList, type Row } from "./format.ts";
-import { listIn, numberIn, textIn } from "./json.ts";
-import { capital, compareNaturally, ellipsis, humanDuration, shortId } from "./shown.ts";
+import { getArrayAt, getNumberAt, getStringAt } from "./json.ts";
+import { capitalize, compareNaturally, truncateWithEllipsis, humanDuration, shortId } from "./display.ts";
 
 export const TASK_LIST_FLAGS: readonly DockerFlag[] = [
   ...LIST_FLAGS,
@@ -24,46 +24,49 @@ const LISTING = {
   },
 };
 
-/** Prints tasks as `service ps` does: by name, of each slot the newest first and those before it indented. `whole`: ids and errors are not cut. */
-export async function printTasks(call: DockerCall, tasks: readonly JsonObject[], whole = call.flags.bool("no-trunc")): Promise<void> {
+/**
+ * Prints tasks like `service ps`, sorted by name. Each slot's newest task comes first, and older
+ * ones are indented. `noTruncate` prints full IDs and errors.
+ */
+export async function printTasks(call: DockerCommandContext, tasks: readonly JsonObject[], noTruncate = call.flags.bool("no-trunc")): Promise<void> {
   const { flags, api } = call;
   const isTable = flags.string("format", "table").startsWith("table");
   const resolve = !flags.bool("no-resolve");
-  const named = async (path: string, name: string): Promise<ReadonlyMap<string, string>> =>
-    new Map(resolve ? (await api.list(path)).map((row) => [textIn(row, "ID"), textIn(row, name)]) : []);
-  const services = await named("/services", "Spec.Name");
-  const hosts = await named("/nodes", "Description.Hostname");
+  const fetchNames = async (path: string, name: string): Promise<ReadonlyMap<string, string>> =>
+    new Map(resolve ? (await api.list(path)).map((row) => [getStringAt(row, "ID"), getStringAt(row, name)]) : []);
+  const services = await fetchNames("/services", "Spec.Name");
+  const hosts = await fetchNames("/nodes", "Description.Hostname");
   const { parseJsonTime, realClock } = await import("../../lib/platform/index.ts");
   const now = realClock.wall();
-  const nameOf = (task: JsonObject): string => {
-    const service = textIn(task, "ServiceID");
-    const slot = numberIn(task, "Slot");
-    return `${services.get(service) || service}.${slot === 0 ? textIn(task, "NodeID") : slot}`;
+  const getTaskName = (task: JsonObject): string => {
+    const service = getStringAt(task, "ServiceID");
+    const slot = getNumberAt(task, "Slot");
+    return `${services.get(service) || service}.${slot === 0 ? getStringAt(task, "NodeID") : slot}`;
   };
-  const sorted = [...tasks].sort((a, b) => compareNaturally(nameOf(a), nameOf(b)) || (textIn(a, "CreatedAt") < textIn(b, "CreatedAt") ? 1 : -1));
+  const sorted = [...tasks].sort((a, b) => compareNaturally(getTaskName(a), getTaskName(b)) || (getStringAt(a, "CreatedAt") < getStringAt(b, "CreatedAt") ? 1 : -1));
   let before = "";
   const rows = sorted.map((task): Row => {
-    const name = nameOf(task);
-    const follows = isTable && name === before;
+    const name = getTaskName(task);
+    const isHistory = isTable && name === before;
     before = name;
-    const [id, node, fault] = [textIn(task, "ID"), textIn(task, "NodeID"), textIn(task, "Status.Err")];
-    const image = textIn(task, "Spec.ContainerSpec.Image");
+    const [id, node, taskError] = [getStringAt(task, "ID"), getStringAt(task, "NodeID"), getStringAt(task, "Status.Err")];
+    const image = getStringAt(task, "Spec.ContainerSpec.Image");
     return {
-      ID: whole ? id : shortId(id),
-      Name: follows ? ` \\_ ${name}` : name,
-      Image: whole ? image : image.replace(/@sha256:[0-9a-f]{64}$/, ""),
+      ID: noTruncate ? id : shortId(id),
+      Name: isHistory ? ` \\_ ${name}` : name,
+      Image: noTruncate ? image : image.replace(/@sha256:[0-9a-f]{64}$/, ""),
       Node: hosts.get(node) || node,
-      DesiredState: capital(textIn(task, "DesiredState")),
-      CurrentState: `${capital(textIn(task, "Status.State"))} ${humanDuration(now - parseJsonTime(textIn(task, "Status.Timestamp"))).toLowerCase()} ago`,
-      Error: fault === "" ? "" : `"${whole ? fault : ellipsis(fault, 30)}"`,
-      Ports: portsOf(task),
+      DesiredState: capitalize(getStringAt(task, "DesiredState")),
+      CurrentState: `${capitalize(getStringAt(task, "Status.State"))} ${humanDuration(now - parseJsonTime(getStringAt(task, "Status.Timestamp"))).toLowerCase()} ago`,
+      Error: taskError === "" ? "" : `"${noTruncate ? taskError : truncateWithEllipsis(taskError, 30)}"`,
+      Ports: formatPorts(task),
     };
   });
   printList(call, rows, LISTING);
 }
 
-function portsOf(task: JsonObject): string {
-  return listIn(task, "Status.PortStatus.Ports")
-    .map((port) => `*:${numberIn(port, "PublishedPort")}->${numberIn(port, "TargetPort")}/${textIn(port, "Protocol")}`)
+function formatPorts(task: JsonObject): string {
+  return getArrayAt(task, "Status.PortStatus.Ports")
+    .map((port) => `*:${getNumberAt(port, "PublishedPort")}->${getNumberAt(port, "TargetPort")}/${getStringAt(port, "Protocol")}`)
     .join(",");
 }

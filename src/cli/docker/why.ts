@@ -1,23 +1,17 @@
 import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import { escapeLine } from "../escape.ts";
 import type { DockerCommand } from "./command.ts";
-import { listIn, numberIn, textIn } from "./json.ts";
+import { getArrayAt, getNumberAt, getStringAt } from "./json.ts";
 
 /** Number of task names that precede a shared explanation. */
 const MAX_MERGED_NAMES = 3;
 
 export const why: DockerCommand = {
   usage: "why [OPTIONS] SERVICE[:PORT]|TASK|NODE",
-  help: `Explains why tasks are where they are, or why they are not running, and where ports lead
-
-    $ kvorum why web       all tasks of the service
-    $ kvorum why web.2     one of them
-    $ kvorum why node-3    the tasks of a node
-    $ kvorum why web:8080  where a connection to port 8080 of this node goes
-    $ kvorum why :8080     the same for whichever service has the port`,
+  help: "Explains task placement, why tasks are not running, and where ports are routed\n\n    $ kvorum why web       all tasks of the service\n    $ kvorum why web.2     a single task\n    $ kvorum why node-3    the tasks on a node\n    $ kvorum why web:8080  where this node routes connections to port 8080\n    $ kvorum why :8080     the same, for whichever service publishes the port",
   flags: [
-    { name: "format", kind: "string", help: "text or json (default text)", value: "text|json" },
-    { name: "kind", kind: "string", help: "What the name stands for, where several things have it", value: "service|task|node" },
+    { name: "format", kind: "string", help: "Output format: text or json (default text)", value: "text|json" },
+    { name: "kind", kind: "string", help: "Type of object to look up if the name is ambiguous", value: "service|task|node" },
   ],
   least: 1,
   most: 1,
@@ -25,19 +19,19 @@ export const why: DockerCommand = {
     const kind = flags.string("kind");
     const [, service = "", port] = /^(.*):(\d+)$/.exec(name) ?? [];
     const about = port === undefined ? { name, ...(kind === "" ? {} : { kind }) } : { name: service, port };
-    const told = await api.object("/swarm/why", { query: about });
-    if (flags.string("format") === "json") terminal.print(JSON.stringify(told, undefined, 2));
-    else for (const line of lines(told)) terminal.print(escapeLine(line));
+    const explanation = await api.object("/swarm/why", { query: about });
+    if (flags.string("format") === "json") terminal.print(JSON.stringify(explanation, undefined, 2));
+    else for (const line of formatExplanation(explanation)) terminal.print(escapeLine(line));
     return 0;
   },
 };
 
-function lines(told: JsonObject): readonly string[] {
-  const tasks = listIn(told, "tasks").filter(isJsonObject);
-  const omitted = numberIn(told, "omitted");
+function formatExplanation(explanation: JsonObject): readonly string[] {
+  const tasks = getArrayAt(explanation, "tasks").filter(isJsonObject);
+  const omitted = getNumberAt(explanation, "omitted");
   return [
-    `${textIn(told, "name")}: ${textIn(told, "summary")}`,
-    ...(textIn(told, "kind") === "task" ? tasks.flatMap(remedies) : mergeRepeats(tasks)),
+    `${getStringAt(explanation, "name")}: ${getStringAt(explanation, "summary")}`,
+    ...(getStringAt(explanation, "kind") === "task" ? tasks.flatMap(formatRemedies) : mergeRepeats(tasks)),
     ...(omitted === 0 ? [] : [`  … and ${omitted} more`]),
   ];
 }
@@ -46,13 +40,13 @@ function lines(told: JsonObject): readonly string[] {
 function mergeRepeats(tasks: readonly JsonObject[]): readonly string[] {
   const groups = new Map<string, { readonly task: JsonObject; readonly names: string[] }>();
   for (const [index, task] of tasks.entries()) {
-    const isDistinct = textIn(task, "state") === "running";
-    const key = isDistinct ? String(index) : JSON.stringify([textIn(task, "text"), remedies(task)]);
+    const isDistinct = getStringAt(task, "state") === "running";
+    const key = isDistinct ? String(index) : JSON.stringify([getStringAt(task, "text"), formatRemedies(task)]);
     const group = groups.get(key) ?? { task, names: [] };
-    group.names.push(textIn(task, "name"));
+    group.names.push(getStringAt(task, "name"));
     groups.set(key, group);
   }
-  return [...groups.values()].flatMap(({ task, names }) => [`  ${summarizeNames(names)}  ${textIn(task, "text")}`, ...remedies(task)]);
+  return [...groups.values()].flatMap(({ task, names }) => [`  ${summarizeNames(names)}  ${getStringAt(task, "text")}`, ...formatRemedies(task)]);
 }
 
 function summarizeNames(names: readonly string[]): string {
@@ -61,6 +55,6 @@ function summarizeNames(names: readonly string[]): string {
   return names.length > Math.min(distinct.length, MAX_MERGED_NAMES) ? `${shown} (${names.length} tasks)` : shown;
 }
 
-function remedies(task: JsonValue): readonly string[] {
-  return listIn(task, "remedies").map((remedy) => `    → ${String(remedy)}`);
+function formatRemedies(task: JsonValue): readonly string[] {
+  return getArrayAt(task, "remedies").map((remedy) => `    → ${String(remedy)}`);
 }

@@ -30,7 +30,7 @@ export class Coordinates {
     return encodeCoordinate(this.#client.coordinate);
   }
 
-  of(name: string): Coordinate | undefined {
+  get(name: string): Coordinate | undefined {
     return this.#others.get(name);
   }
 

@@ -1,4 +1,4 @@
-import { messageOf } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { KeyResponse, MemberRecord, Query, SerfMember } from "./core/index.ts";
 import type { KeyChange, Keyring } from "./keyring.ts";
 import { QUERY_RESPONSE_MAX_BYTES } from "./limits.ts";
@@ -87,6 +87,6 @@ export function decodeKeyResponse(payload: Uint8Array): KeyResponse {
     return response.kind === "key-response" ? response : failed("Invalid key response type");
   } catch (error) {
     if (!(error instanceof WireError)) throw error;
-    return failed(messageOf(error));
+    return failed(getErrorMessage(error));
   }
 }

@@ -1,16 +1,16 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { ipBytes as bytesOf, ipText as textOf, withoutMapping } from "../../lib/util/ip.ts";
+import { parseIpBytes as bytesOf, formatIpBytes as textOf, unmapIpv4 } from "../../lib/util/ip.ts";
 import type { Address } from "./core/index.ts";
 
 /** Formats an IP address, unmapping IPv4-mapped addresses. Returns `undefined` if it is invalid. */
 export function ipText(ip: Uint8Array): string | undefined {
-  return textOf(withoutMapping(ip));
+  return textOf(unmapIpv4(ip));
 }
 
 /** Parses an IP address into 4 or 16 bytes. Returns `undefined` if it is invalid. */
 export function ipBytes(text: string): Uint8Array | undefined {
   const bytes = bytesOf(text);
-  return bytes && withoutMapping(bytes);
+  return bytes && unmapIpv4(bytes);
 }
 
 /** Formats an address as `ip:port`, with brackets for IPv6. */

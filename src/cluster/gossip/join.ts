@@ -1,5 +1,5 @@
-import { type Clock, ConnectError, codeOf, dialFault, type Network } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { type Clock, ConnectError, getSystemErrorCode, describeDialError, type Network } from "../../lib/platform/index.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { Address, PushPull } from "./core/index.ts";
 import type { Engine } from "./engine.ts";
 import { addressText, ipBytes, toGossipAddress } from "./ip.ts";
@@ -107,16 +107,16 @@ export class PushPulls {
 
 /** Formats a join failure. Connection errors match Go's messages, as in Consul. */
 function formatJoinError(error: unknown, to: Address): string {
-  if (!(error instanceof ConnectError)) return messageOf(error);
-  return codeOf(error.cause) === "" ? `dial tcp ${addressText(to)}: i/o timeout` : dialFault(error, addressText(to));
+  if (!(error instanceof ConnectError)) return getErrorMessage(error);
+  return getSystemErrorCode(error.cause) === "" ? `dial tcp ${addressText(to)}: i/o timeout` : describeDialError(error, addressText(to));
 }
 
 /** Formats a name resolution failure. Unknown hosts match Go's message, as in Consul. */
 function formatLookupError(error: unknown, address: string): string {
   const cause = error instanceof Error ? error.cause : undefined;
-  const unknown = address.trim() === "" || codeOf(cause) === "ENOTFOUND" || codeOf(cause) === "EAI_AGAIN";
+  const unknown = address.trim() === "" || getSystemErrorCode(cause) === "ENOTFOUND" || getSystemErrorCode(cause) === "EAI_AGAIN";
   const host = address.slice(address.lastIndexOf("/") + 1).replace(/:\d+$/, "");
-  return unknown ? `lookup ${host}: no such host` : messageOf(error);
+  return unknown ? `lookup ${host}: no such host` : getErrorMessage(error);
 }
 
 /**

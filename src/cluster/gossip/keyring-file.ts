@@ -1,6 +1,6 @@
 import { dirname } from "node:path";
 import type { Files } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
 import { checkKey } from "./keyring.ts";
 
@@ -16,7 +16,7 @@ export async function readKeyringFile(files: Files, path: string): Promise<reado
     if (!Array.isArray(list) || list.length === 0 || !list.every((each) => typeof each === "string")) throw new TypeError("it is not a list of keys");
     return list.map(decodeGossipKey);
   } catch (error) {
-    throw new KvorumError("config", `Cannot read keyring "${path}": ${messageOf(error)}`, { cause: error });
+    throw new KvorumError("config", `Cannot read keyring "${path}": ${getErrorMessage(error)}`, { cause: error });
   }
 }
 

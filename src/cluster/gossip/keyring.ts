@@ -1,6 +1,6 @@
 import type { Files } from "../../lib/platform/index.ts";
 import { unreachable } from "../../lib/util/assert.ts";
-import { BadRequestError, messageOf } from "../../lib/util/errors.ts";
+import { BadRequestError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { EncryptionSettings } from "./types.ts";
 import type { DecryptionParams, EncryptionParams } from "./wire/envelope.ts";
 import { isValidGossipKey, SEAL_OVERHEAD_BYTES } from "./wire/seal.ts";
@@ -88,7 +88,7 @@ export class Keyring {
       await writing;
       return undefined;
     } catch (error) {
-      return `Cannot write keyring file: ${messageOf(error)}`;
+      return `Cannot write keyring file: ${getErrorMessage(error)}`;
     }
   }
 }

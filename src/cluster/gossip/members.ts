@@ -1,4 +1,4 @@
-import { perObject } from "../../lib/util/per-object.ts";
+import { memoizeByObject } from "../../lib/util/memoize.ts";
 import type { Address, Alive, PushPullNode, SerfMember, SerfStatus } from "./core/index.ts";
 import { ipText } from "./ip.ts";
 import type { Candidate, PoolMember, VersionRange } from "./types.ts";
@@ -15,7 +15,7 @@ export function statusNumber(status: SerfStatus): number {
 }
 
 /** Converts a `SerfMember` to a `PoolMember`, memoized by object identity. */
-export const toPoolMember = perObject((member: SerfMember): PoolMember => {
+export const toPoolMember = memoizeByObject((member: SerfMember): PoolMember => {
   const { name, port, tags, status, versions, goneMs } = member;
   const range = (at: number): VersionRange => ({ min: versions?.[at] ?? 0, max: versions?.[at + 1] ?? 0, current: versions?.[at + 2] ?? 0 });
   return { name, ip: ipText(member.ip) ?? "", port, tags, status, protocol: range(0), delegate: range(3), goneSinceMs: goneMs === 0 ? undefined : goneMs };

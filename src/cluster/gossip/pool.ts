@@ -101,7 +101,7 @@ export class Pool implements Gossip {
   }
 
   members(): readonly PoolMember[] {
-    return this.#sorted.of(this.#engine.serf.members());
+    return this.#sorted.update(this.#engine.serf.members());
   }
 
   member(name: string): PoolMember | undefined {
@@ -156,7 +156,7 @@ export class Pool implements Gossip {
   }
 
   coordinate(name: string = this.name): Coordinate | undefined {
-    return name === this.name ? this.#coordinates.own : this.#coordinates.of(name);
+    return name === this.name ? this.#coordinates.own : this.#coordinates.get(name);
   }
 
   rttSeconds(a: string, b: string = this.name): number | undefined {

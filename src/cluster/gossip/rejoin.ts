@@ -1,5 +1,5 @@
 import { type Clock, type Logger, pause, type Random } from "../../lib/platform/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { toGossipAddress } from "./ip.ts";
 import type { PushPulls } from "./join.ts";
 import type { SavedMembers } from "./snapshot.ts";
@@ -36,7 +36,7 @@ export async function rejoin(saved: Pick<SavedMembers, "alive" | "failed">, deps
       await pushPulls.exchange(to, { join: true, ignoreOld: false });
       return log.info("Rejoined the pool", { by: name, address });
     } catch (error) {
-      log.debug("Failed to rejoin through a previously known member", { name, address, error: messageOf(error) });
+      log.debug("Failed to rejoin through a previously known member", { name, address, error: getErrorMessage(error) });
     }
     if (candidates.length > 0) continue;
     log.warn("No known member answered, trying again", { members });

@@ -1,7 +1,7 @@
 import { dirname } from "node:path";
 import type { Clock, Files, FileWriter } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { LamportTime } from "./core/index.ts";
 import { SNAPSHOT_BYTES_MAX, SNAPSHOT_BYTES_PER_MEMBER, SNAPSHOT_COMPACT_BYTES, SNAPSHOT_FLUSH_MS } from "./limits.ts";
 import type { GossipMetrics } from "./metrics.ts";
@@ -153,9 +153,9 @@ export class SnapshotFile implements AsyncDisposable {
     this.#work = this.#work
       .then(() => this.#write())
       .catch((error: unknown) => {
-        passBugs(error);
+        crashOnBug(error);
         this.#writer = undefined; // forces a rewrite on the next flush
-        log.warn("snapshot", "Failed to write the Serf snapshot", { path: this.#path, error: messageOf(error) });
+        log.warn("snapshot", "Failed to write the Serf snapshot", { path: this.#path, error: getErrorMessage(error) });
       });
   }
 

@@ -19,7 +19,7 @@ export class SortedMembers<Source extends Named, Member extends Named> {
    * Returns the sorted list, reusing the previous array if nothing changed. Changes are detected by
    * object identity.
    */
-  of(source: readonly Source[]): readonly Member[] {
+  update(source: readonly Source[]): readonly Member[] {
     this.#sorted = this.#updateIncrementally(source) ?? source.map((one) => this.#convert(one)).sort((a, b) => (a.name < b.name ? -1 : 1));
     this.#source = source;
     return this.#sorted;

@@ -1,5 +1,5 @@
 import type { Connection, ConnectionHandlers, Platform } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { StreamMessage } from "./core/index.ts";
 import type { Keyring } from "./keyring.ts";
 import { STREAM_BYTES_MAX, STREAMS_MAX } from "./limits.ts";
@@ -165,7 +165,7 @@ export function streamRequest(address: string, message: StreamMessage, deps: Str
         if (settled) return;
         if (error === undefined) take(NO_BYTES, true);
         settle(
-          new KvorumError("unavailable", `${address} closed the stream without an answer${error === undefined ? "" : `: ${messageOf(error)}`}`, {
+          new KvorumError("unavailable", `${address} closed the stream without an answer${error === undefined ? "" : `: ${getErrorMessage(error)}`}`, {
             cause: error,
           }),
         );
@@ -188,7 +188,7 @@ export function streamRequest(address: string, message: StreamMessage, deps: Str
           metrics.tcpSent.add(bytes.length);
           connection.write(bytes);
         },
-        (error: unknown) => settle(error instanceof KvorumError ? error : new KvorumError("unavailable", messageOf(error), { cause: error })),
+        (error: unknown) => settle(error instanceof KvorumError ? error : new KvorumError("unavailable", getErrorMessage(error), { cause: error })),
       );
   });
 }

@@ -1,5 +1,5 @@
 import { type DatagramSocket, formatAddress, type Listener, parseAddress } from "../../lib/platform/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Address, DatagramMessage, StreamMessage } from "./core/index.ts";
 import { addressText, ipBytes, ipText, toGossipAddress } from "./ip.ts";
 import { COMPRESS_FROM_BYTES, PORT_TRIES } from "./limits.ts";
@@ -48,7 +48,7 @@ export class Transport implements AsyncDisposable {
           onMessage: (bytes, from) => receive(bytes, from, deps, handlers),
           onSendFailed: (to, error) => {
             deps.metrics.sendFailed.add(1);
-            deps.log.warn("send", "Failed to send a datagram", { error: messageOf(error) });
+            deps.log.warn("send", "Failed to send a datagram", { error: getErrorMessage(error) });
             handlers.onSendFailed(toGossipAddress(to.host, to.port));
           },
         });

@@ -1,6 +1,6 @@
 import type { Logger } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Index, NodeId } from "../../lib/util/ids.ts";
 import type { Effect, RaftMessage } from "./core/index.ts";
 import type { SnapshotSource, SnapshotStore } from "./interfaces.ts";
@@ -61,8 +61,8 @@ export class ChunkSender {
       const data = length === 0 ? new Uint8Array(0) : await source.readAt(offset, length);
       if (!this.#stopped) this.#options.send(to, { kind: "snapshot", term, meta, sizeBytes, offset, data });
     } catch (error) {
-      passBugs(error);
-      this.#options.log.error("Cannot read a snapshot for another server", { index: meta.index, to, error: messageOf(error) });
+      crashOnBug(error);
+      this.#options.log.error("Cannot read a snapshot for another server", { index: meta.index, to, error: getErrorMessage(error) });
       this.#options.missing(to, meta.index);
       this.#options.damaged();
     }
@@ -85,7 +85,7 @@ export class ChunkSender {
     try {
       await source.close();
     } catch (error) {
-      this.#options.log.warn("Cannot close a snapshot", { index: source.meta.index, error: messageOf(error) });
+      this.#options.log.warn("Cannot close a snapshot", { index: source.meta.index, error: getErrorMessage(error) });
     }
   }
 }

@@ -1,5 +1,5 @@
 import type { Clock, MonotonicMs } from "../../lib/platform/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Index, NodeId } from "../../lib/util/ids.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import type { Entry, HardState, Persist, RaftMessage } from "./core/index.ts";
@@ -135,7 +135,7 @@ export class DiskQueue {
     this.#held = [];
     if (this.#state !== "open") return;
     this.#state = "failed";
-    this.#options.failed(error instanceof Error ? error : new Error(messageOf(error)));
+    this.#options.failed(error instanceof Error ? error : new Error(getErrorMessage(error)));
   }
 }
 

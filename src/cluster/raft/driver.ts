@@ -1,5 +1,5 @@
 import type { MonotonicMs } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { asIndex, type Index, type NodeId } from "../../lib/util/ids.ts";
 import { ContactTracker } from "./contacts.ts";
 import {
@@ -177,7 +177,7 @@ export class RaftDriver implements RaftNode {
     try {
       message = decodeRaftMessage(raw);
     } catch (error) {
-      this.#options.log.warn("Rejected an invalid message", { from, error: messageOf(error) });
+      this.#options.log.warn("Rejected an invalid message", { from, error: getErrorMessage(error) });
       return;
     }
     this.#step({ kind: "receive", from, message });
@@ -291,10 +291,10 @@ export class RaftDriver implements RaftNode {
 
   /** Hands off leadership and stops the node after a disk failure. */
   #diskFailed(error: unknown): void {
-    this.#options.log.error("The disk failed; this server no longer takes part", { error: messageOf(error) });
+    this.#options.log.error("The disk failed; this server no longer takes part", { error: getErrorMessage(error) });
     this.#ticker.stop();
     this.#engine.step({ kind: "resign" });
-    this.#end(new KvorumError("disk", `The raft log cannot be written: ${messageOf(error)}`, { cause: error }));
+    this.#end(new KvorumError("disk", `The raft log cannot be written: ${getErrorMessage(error)}`, { cause: error }));
     this.#options.onDiskFailure?.(error);
   }
 

@@ -1,6 +1,6 @@
 import type { Clock, Logger } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { Index } from "../../lib/util/ids.ts";
 import type { Effect, SnapshotMeta } from "./core/index.ts";
 import type { SnapshotSink, SnapshotSource, SnapshotStore, StateMachine } from "./interfaces.ts";
@@ -61,8 +61,8 @@ export class Installer {
       this.#options.written(meta.index, offset + data.length);
       if (chunk.last) await this.#finish(meta);
     } catch (error) {
-      passBugs(error);
-      this.#options.log.error("Cannot install a snapshot", { index: meta.index, error: messageOf(error) });
+      crashOnBug(error);
+      this.#options.log.error("Cannot install a snapshot", { index: meta.index, error: getErrorMessage(error) });
       await this.#abort();
       this.#options.failed(meta.index);
     }
@@ -108,8 +108,8 @@ export class Installer {
     const sink = this.#sink?.sink;
     this.#sink = undefined;
     await sink?.abort().catch((error: unknown) => {
-      passBugs(error);
-      this.#options.log.warn("Cannot remove an unfinished snapshot", { error: messageOf(error) });
+      crashOnBug(error);
+      this.#options.log.warn("Cannot remove an unfinished snapshot", { error: getErrorMessage(error) });
     });
   }
 }

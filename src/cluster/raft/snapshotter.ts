@@ -1,6 +1,6 @@
 import { type Clock, type Logger, type MonotonicMs, pause } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { Index } from "../../lib/util/ids.ts";
 import type { SnapshotMeta } from "./core/index.ts";
 import type { SnapshotSink, SnapshotStore, StateMachine, StateSnapshot } from "./interfaces.ts";
@@ -101,9 +101,9 @@ export class Snapshotter {
       log.info("Snapshot stored", { index: meta.index, bytes: sizeBytes, ms: Math.round(clock.now() - start) });
       return meta;
     } catch (error) {
-      passBugs(error);
+      crashOnBug(error);
       this.#notBefore = (clock.now() + SNAPSHOT_RETRY_MS) as MonotonicMs;
-      if (!this.#stopped) log.error("Cannot store a snapshot; the log keeps growing", { index: meta.index, error: messageOf(error) });
+      if (!this.#stopped) log.error("Cannot store a snapshot; the log keeps growing", { index: meta.index, error: getErrorMessage(error) });
       throw error;
     } finally {
       view.release();

@@ -1,4 +1,4 @@
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import * as limits from "./limits.ts";
 import type { Link } from "./link.ts";
@@ -116,7 +116,7 @@ export class Peer {
       },
       (error: unknown) => {
         this.#dialing = false;
-        this.#failed(messageOf(error));
+        this.#failed(getErrorMessage(error));
       },
     );
   }

@@ -1,4 +1,4 @@
-import { type ErrorCode, KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { type ErrorCode, KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 
 const CODES: Readonly<Record<ErrorCode, true>> = {
   "bad-request": true,
@@ -40,7 +40,7 @@ export class ConnectionLostError extends KvorumError {
  * `internal`.
  */
 export function encodeError(error: unknown): readonly [ErrorCode, string, detail?: string] {
-  if (!(error instanceof KvorumError)) return ["internal", messageOf(error)];
+  if (!(error instanceof KvorumError)) return ["internal", getErrorMessage(error)];
   return error.detail === "" ? [error.code, error.message] : [error.code, error.message, error.detail];
 }
 

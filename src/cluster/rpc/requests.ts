@@ -1,6 +1,6 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import { record, type Shape, ShapeError } from "../../lib/util/shape.ts";
-import { METHODS, type MethodName, type RequestOf, readOptionsShape, type Streams, writeOptionsShape } from "../../model/index.ts";
+import { record, type Schema, SchemaError } from "../../lib/util/schema.ts";
+import { METHODS, type MethodName, type MethodRequest, readOptionsSchema, type Streams, writeOptionsSchema } from "../../model/index.ts";
 
 export function isMethod(name: unknown): name is MethodName {
   return typeof name === "string" && Object.hasOwn(METHODS, name);
@@ -10,17 +10,17 @@ export function isMethod(name: unknown): name is MethodName {
  * Validates a request and throws `bad-request` if it is invalid. Everything that reaches the Raft
  * log must be well-formed, regardless of the sender.
  */
-export function decodeRequest<M extends MethodName>(method: M, value: unknown): RequestOf<M> {
-  const schema: Shape<RequestOf<MethodName>> = METHODS[method].request;
+export function decodeRequest<M extends MethodName>(method: M, value: unknown): MethodRequest<M> {
+  const schema: Schema<MethodRequest<MethodName>> = METHODS[method].request;
   // validated by the method's schema
-  return decode(`request of ${method}`, schema, value) as RequestOf<M>;
+  return decode(`request of ${method}`, schema, value) as MethodRequest<M>;
 }
 
-function decode<T>(what: string, schema: Shape<T>, value: unknown): T {
+function decode<T>(what: string, schema: Schema<T>, value: unknown): T {
   try {
     return schema(value, "request");
   } catch (error) {
-    if (error instanceof ShapeError) throw new BadRequestError(`Cannot read ${what}: ${error.fault}`, { cause: error });
+    if (error instanceof SchemaError) throw new BadRequestError(`Cannot read ${what}: ${error.fault}`, { cause: error });
     throw error;
   }
 }
@@ -29,8 +29,8 @@ type StreamRequest =
   | { readonly name: "Snapshot.Save"; readonly request: Streams["Snapshot.Save"]["request"] }
   | { readonly name: "Snapshot.Restore"; readonly request: Omit<Streams["Snapshot.Restore"]["request"], "body"> };
 
-const save = record<Streams["Snapshot.Save"]["request"]>({ options: readOptionsShape });
-const restore = record<Omit<Streams["Snapshot.Restore"]["request"], "body">>({ options: writeOptionsShape });
+const save = record<Streams["Snapshot.Save"]["request"]>({ options: readOptionsSchema });
+const restore = record<Omit<Streams["Snapshot.Restore"]["request"], "body">>({ options: writeOptionsSchema });
 
 /**
  * Validates a stream request. Throws `bad-request` if the stream is unknown or the request is

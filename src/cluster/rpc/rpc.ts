@@ -1,10 +1,10 @@
 import type { Connection, ConnectionHandlers, Listener, Logger } from "../../lib/platform/index.ts";
-import { inBackground } from "../../lib/util/background.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { runInBackground } from "../../lib/util/background.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import { encodeMsgpack } from "../../lib/util/msgpack.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import { type Backend, METHODS, type MethodName, type RequestOf, type ResponseOf, type Streams } from "../../model/index.ts";
+import { type Backend, METHODS, type MethodName, type MethodRequest, type MethodResponse, type Streams } from "../../model/index.ts";
 import type { AddressBook } from "./address-book.ts";
 import { Deadlines } from "./deadlines.ts";
 import { Dialer } from "./dialer.ts";
@@ -178,7 +178,7 @@ export class Rpc implements AsyncDisposable {
    */
   contact(id: NodeId, address: string): void {
     if (id === this.#options.id || this.#scope.closed) return;
-    inBackground(this.#peers.configured(id, address).connected(), (error) => this.#logger.debug("Failed to contact server", { id, error: messageOf(error) }));
+    runInBackground(this.#peers.configured(id, address).connected(), (error) => this.#logger.debug("Failed to contact server", { id, error: getErrorMessage(error) }));
   }
 
   /** Records a server's address from gossip, and redials immediately if it is new. */
@@ -187,12 +187,12 @@ export class Rpc implements AsyncDisposable {
     this.#peers.located(id, address);
   }
 
-  async call<M extends MethodName>(to: Callee, method: M, request: RequestOf<M>, options: RpcCallOptions = {}): Promise<ResponseOf<M>> {
+  async call<M extends MethodName>(to: Callee, method: M, request: MethodRequest<M>, options: RpcCallOptions = {}): Promise<MethodResponse<M>> {
     const link = await this.#getLink(to);
     // Responses are not validated: servers of one cluster trust them just as they trust each
     // other's log entries.
     const timeoutMs = options.timeoutMs ?? METHODS[method].timeoutMs + 1.1 * (options.waitMs ?? 0);
-    return (await link.call(method, request, { timeoutMs, onCancel: options.onCancel })) as ResponseOf<M>;
+    return (await link.call(method, request, { timeoutMs, onCancel: options.onCancel })) as MethodResponse<M>;
   }
 
   async saveSnapshot(to: Callee, request: Streams["Snapshot.Save"]["request"]): Promise<Streams["Snapshot.Save"]["response"]> {
@@ -215,8 +215,8 @@ export class Rpc implements AsyncDisposable {
    */
   async requestCertificate(address: string, request: string, introduction?: SigningRequest["introduction"]): Promise<SignedCertificate> {
     const link = await this.#getLink({ address });
-    const asked = { request, agentId: this.#options.id, ...(introduction === undefined ? {} : { introduction }) } satisfies SigningRequest;
-    return (await link.call(SIGN_CERTIFICATE, asked, { timeoutMs: SIGN_TIMEOUT_MS, onCancel: undefined })) as SignedCertificate;
+    const signingRequest = { request, agentId: this.#options.id, ...(introduction === undefined ? {} : { introduction }) } satisfies SigningRequest;
+    return (await link.call(SIGN_CERTIFICATE, signingRequest, { timeoutMs: SIGN_TIMEOUT_MS, onCancel: undefined })) as SignedCertificate;
   }
 
   /** Connects to an address and returns the server's hello. */
@@ -276,9 +276,9 @@ export class Rpc implements AsyncDisposable {
       if (verifyIncomingPeer(this.#security, link.peer, hello) !== undefined) link.retire();
       return;
     }
-    inBackground(
+    runInBackground(
       this.#dialer.dial({ address, purpose: link.purpose, datacenter: hello.datacenter }).then(() => link.retire()),
-      (error) => this.#logger.warn("Failed to open a replacement connection; keeping the existing one", { remote: link.remote, error: messageOf(error) }),
+      (error) => this.#logger.warn("Failed to open a replacement connection; keeping the existing one", { remote: link.remote, error: getErrorMessage(error) }),
     );
   }
 

@@ -1,5 +1,5 @@
 import type { Logger } from "../../lib/platform/index.ts";
-import { passBugs, unreachable } from "../../lib/util/assert.ts";
+import { crashOnBug, unreachable } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
 import { encodeMsgpack } from "../../lib/util/msgpack.ts";
@@ -164,7 +164,7 @@ export class IncomingCalls {
 
   #logUnexpectedError(error: unknown): void {
     if (error instanceof KvorumError) return;
-    passBugs(error);
+    crashOnBug(error);
     this.#options.meters.requestError.add(1);
     this.#options.logger.error("Call failed because of a bug in Kvorum", {
       remote: this.#options.remote,

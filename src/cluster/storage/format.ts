@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import type { Files } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { CorruptError } from "./errors.ts";
 
 /**
@@ -71,7 +71,7 @@ export class FormatFile {
     try {
       json = JSON.parse(content.toString("utf8"));
     } catch (error) {
-      throw new CorruptError(this.path, messageOf(error), { cause: error });
+      throw new CorruptError(this.path, getErrorMessage(error), { cause: error });
     }
     const { version, encrypted } = (json ?? {}) as { readonly version?: unknown; readonly encrypted?: unknown };
     if (typeof version !== "number" || !Number.isSafeInteger(version) || version < 1) throw new CorruptError(this.path, "it names no version");

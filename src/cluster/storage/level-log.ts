@@ -1,5 +1,5 @@
-import { assert, passBugs } from "../../lib/util/assert.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { assert, crashOnBug } from "../../lib/util/assert.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { asIndex, asTerm, type Index } from "../../lib/util/ids.ts";
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import type { Entry, LogWrite, RaftLog, SnapshotMeta, StoredRaft } from "../raft/index.ts";
@@ -192,7 +192,7 @@ export class LevelLog implements RaftLog {
       await writeBatch(this.#options.database, operations);
     } catch (error) {
       this.#state = "failed";
-      throw new KvorumError("disk", `Cannot write the raft log in "${this.#options.folder}": ${messageOf(error)}`, { cause: error });
+      throw new KvorumError("disk", `Cannot write the raft log in "${this.#options.folder}": ${getErrorMessage(error)}`, { cause: error });
     }
     this.#head = head;
     this.#options.mark.advance(head.sequence);
@@ -222,8 +222,8 @@ export class LevelLog implements RaftLog {
     this.#reclaiming = (shouldCompact ? compactRange(this.#options.database, entryKey(0), upTo) : Promise.resolve())
       .then(() => this.#options.onSpaceChanged())
       .catch((error: unknown) => {
-        passBugs(error);
-        this.#options.logger.warn("Failed to reclaim disk space", { folder: this.#options.folder, error: messageOf(error) });
+        crashOnBug(error);
+        this.#options.logger.warn("Failed to reclaim disk space", { folder: this.#options.folder, error: getErrorMessage(error) });
       })
       .finally(() => {
         this.#reclaiming = undefined;

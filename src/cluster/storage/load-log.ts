@@ -1,4 +1,4 @@
-import { messageOf } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { asIndex } from "../../lib/util/ids.ts";
 import type { Entry } from "../raft/index.ts";
 import { readKeyNumber } from "./encryption/data-keys.ts";
@@ -30,7 +30,7 @@ export async function loadLog(options: LevelLogOptions): Promise<LogContent> {
     await deleteStaleSegments(options, chain.old);
     return { head, entries: chain.entries, segments: chain.segments };
   } catch (error) {
-    throw error instanceof LogIntegrityError || isCorruption(error) ? await options.blame(messageOf(error), error) : error;
+    throw error instanceof LogIntegrityError || isCorruption(error) ? await options.blame(getErrorMessage(error), error) : error;
   }
 }
 

@@ -1,7 +1,7 @@
 import { copyFile } from "node:fs/promises";
 import { basename, join } from "node:path";
 import type { Files, Platform } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { RaftStorage } from "../raft/index.ts";
 import { afterStart } from "./data-directory.ts";
 import type { DataEncryption } from "./encryption/data-encryption.ts";
@@ -53,7 +53,7 @@ export async function openLevel(options: LevelOptions): Promise<RaftStorage> {
   const database = await openDatabase(logDir, condition);
   const { mark, sequence } = await SyncedMark.open(markPath).catch(async (error: unknown) => {
     await database.close();
-    throw new KvorumError("disk", `Cannot open "${markPath}": ${messageOf(error)}`, { cause: error });
+    throw new KvorumError("disk", `Cannot open "${markPath}": ${getErrorMessage(error)}`, { cause: error });
   });
 
   const blame = async (problem: string, cause?: unknown): Promise<KvorumError> => {
@@ -110,7 +110,7 @@ async function backUpTornLog(condition: LevelDbStatus, raftDir: string): Promise
   if (condition.torn === undefined) return undefined;
   const copy = join(raftDir, `torn-${basename(condition.torn.path)}`);
   await copyFile(condition.torn.path, copy).catch((error: unknown) => {
-    throw new KvorumError("disk", `Cannot keep a copy of "${condition.torn?.path}": ${messageOf(error)}`, { cause: error });
+    throw new KvorumError("disk", `Cannot keep a copy of "${condition.torn?.path}": ${getErrorMessage(error)}`, { cause: error });
   });
   return copy;
 }
@@ -137,8 +137,8 @@ async function openDatabase(folder: string, condition: LevelDbStatus): Promise<L
   } catch (error) {
     const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
     const code = cause instanceof Error && "code" in cause ? cause.code : undefined;
-    if (code === "LEVEL_CORRUPTION") throw new CorruptError(condition.tornManifest ?? folder, messageOf(cause), { cause });
-    const reason = code === "LEVEL_LOCKED" ? "another process uses it" : messageOf(cause);
+    if (code === "LEVEL_CORRUPTION") throw new CorruptError(condition.tornManifest ?? folder, getErrorMessage(cause), { cause });
+    const reason = code === "LEVEL_LOCKED" ? "another process uses it" : getErrorMessage(cause);
     throw new KvorumError("disk", `Cannot open the raft log in "${folder}": ${reason}`, { cause });
   }
 }

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import { type Files, parseAddress } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
 import type { Configuration, ServerEntry } from "../raft/index.ts";
@@ -43,7 +43,7 @@ export async function readPeersFile(files: Files, dataDir: string): Promise<Peer
   try {
     return decodePeers(JSON.parse(decodeText(content, path)));
   } catch (error) {
-    throw new KvorumError("config", `Cannot recover from "${path}": ${messageOf(error)}`, { cause: error });
+    throw new KvorumError("config", `Cannot recover from "${path}": ${getErrorMessage(error)}`, { cause: error });
   }
 }
 

@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import type { Files, Logger } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { SnapshotMeta, SnapshotSink, SnapshotSource, SnapshotStore } from "../raft/index.ts";
 import { CorruptError } from "./errors.ts";
 import { SNAPSHOTS_RETAINED } from "./limits.ts";
@@ -58,7 +58,7 @@ export class FileSnapshotStore implements SnapshotStore {
         snapshots.push({ ...(await verify(files, join(folder, name))), name, number: Number(number) });
       } catch (error) {
         if (error instanceof KvorumError && error.code === "disk") throw error;
-        logger.warn("Found a damaged snapshot", { snapshot: join(folder, name), error: messageOf(error) });
+        logger.warn("Found a damaged snapshot", { snapshot: join(folder, name), error: getErrorMessage(error) });
         unusable.push(name);
       }
     }

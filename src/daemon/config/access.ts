@@ -1,23 +1,26 @@
-import type { Reader } from "./reader.ts";
+import type { ConfigReader } from "./reader.ts";
 import { ACCESS, TOKENS } from "./table/access.ts";
-import { type ValuesOf, valuesOf } from "./table/entry.ts";
+import { type SettingValues, readSettings } from "./table/entry.ts";
 
 export type DownPolicy = "allow" | "deny" | "extend-cache" | "async-cache";
 
-/** `acl`, and the keys that it had before Consul 1.4. Durations in milliseconds. */
-export interface AccessConfig extends Omit<ValuesOf<typeof ACCESS>, "defaultPolicy" | "downPolicy"> {
+/**
+ * The `acl` settings, including the legacy keys from before Consul 1.4. Durations are in
+ * milliseconds.
+ */
+export interface AccessConfig extends Omit<SettingValues<typeof ACCESS>, "defaultPolicy" | "downPolicy"> {
   readonly defaultPolicy: "allow" | "deny";
-  /** What a client does with tokens while it reaches no server. */
+  /** How a client agent resolves tokens while no server is reachable. */
   readonly downPolicy: DownPolicy;
   readonly tokens: AgentTokens;
 }
-/** The agent's own tokens; empty: none. */
-export type AgentTokens = ValuesOf<typeof TOKENS>;
+/** The agent's own tokens. An empty string means unset. */
+export type AgentTokens = SettingValues<typeof TOKENS>;
 
 const DOWN_POLICIES: readonly DownPolicy[] = ["allow", "deny", "extend-cache", "async-cache"];
 
-export function accessConfig(from: Reader): AccessConfig {
-  const { defaultPolicy, downPolicy, ...others } = valuesOf(from, ACCESS);
+export function accessConfig(from: ConfigReader): AccessConfig {
+  const { defaultPolicy, downPolicy, ...others } = readSettings(from, ACCESS);
   const enabled = from.has("acl.enabled") ? others.enabled : from.string("acl_datacenter") !== "";
   const known = DOWN_POLICIES.find((policy) => policy === downPolicy);
   if (enabled && defaultPolicy !== "allow" && defaultPolicy !== "deny")
@@ -28,6 +31,6 @@ export function accessConfig(from: Reader): AccessConfig {
     enabled,
     defaultPolicy: defaultPolicy === "deny" ? "deny" : "allow",
     downPolicy: known ?? "extend-cache",
-    tokens: valuesOf(from, TOKENS),
+    tokens: readSettings(from, TOKENS),
   };
 }

@@ -1,25 +1,28 @@
 import { ConfigError } from "./decode.ts";
 import type { ListInterfaces } from "./interfaces.ts";
 import { type Definition, isList, type Setting } from "./settings.ts";
-import { fillAddress } from "./sockaddr/template.ts";
+import { expandAddressTemplate } from "./sockaddr/template.ts";
 
-/** Lists of addresses whose items may be templates. */
+/** Settings that hold address lists whose items may be templates. */
 const KEYS = ["recursors", "start_join", "start_join_wan", "retry_join", "retry_join_wan"];
 
-/** Fills in the templates in lists of addresses: one may give several addresses, or none. `warn` hears of the latter. Throws `ConfigError` that names the key. */
-export function fillAddressLists(settings: Definition, interfaces: ListInterfaces, warn: (text: string) => void): Definition {
-  const filled: Record<string, Setting> = {};
+/**
+ * Expands the templates in address lists. A template may yield any number of addresses; `warn` is
+ * called if it yields none. Throws a `ConfigError` that names the key.
+ */
+export function expandAddressLists(settings: Definition, interfaces: ListInterfaces, warn: (text: string) => void): Definition {
+  const expanded: Record<string, Setting> = {};
   for (const key of KEYS) {
     const list = settings[key];
-    if (isList(list)) filled[key] = list.flatMap((item) => (typeof item === "string" ? addressesOf(key, item, interfaces, warn) : []));
+    if (isList(list)) expanded[key] = list.flatMap((item) => (typeof item === "string" ? expandItem(key, item, interfaces, warn) : []));
   }
-  return { ...settings, ...filled };
+  return { ...settings, ...expanded };
 }
 
-function addressesOf(key: string, item: string, interfaces: ListInterfaces, warn: (text: string) => void): readonly string[] {
+function expandItem(key: string, item: string, interfaces: ListInterfaces, warn: (text: string) => void): readonly string[] {
   if (!item.includes("{{")) return [item];
   try {
-    const found = fillAddress(item, interfaces)
+    const found = expandAddressTemplate(item, interfaces)
       .split(/\s+/)
       .filter((address) => address !== "");
     if (found.length === 0) warn(`${key}: ${item} gives no address`);

@@ -1,10 +1,10 @@
 import { ConfigError } from "./decode.ts";
 import type { ListInterfaces, NetInterface } from "./interfaces.ts";
-import { bare, ipFamily, isAnyAddress, joinHostPort } from "./ip.ts";
+import { stripIpBrackets, ipFamily, isAnyAddress, joinHostPort } from "./ip.ts";
 import { ADDRESSES_SHOWN_MAX } from "./limits.ts";
-import type { Reader } from "./reader.ts";
+import type { ConfigReader } from "./reader.ts";
 import type { Ports } from "./runtime.ts";
-import { fillAddress, privateAddresses, singlePipes } from "./sockaddr/template.ts";
+import { expandAddressTemplate, privateAddresses, extractPipelines } from "./sockaddr/template.ts";
 
 export interface Addresses {
   readonly bindAddr: string;
@@ -29,7 +29,7 @@ export interface AddressHost {
   readonly lastAddress?: (dataDir: string) => string | undefined;
 }
 
-export function readPorts(from: Reader): Ports {
+export function readPorts(from: ConfigReader): Ports {
   const port = (name: string): number => {
     const value = from.number(`ports.${name}`, -1);
     if (value > 65_535) from.errors.push(`ports.${name}: invalid port: ${value}`);
@@ -47,8 +47,11 @@ export function readPorts(from: Reader): Ports {
   };
 }
 
-/** Settles every address: templates filled in, names refused, defaults derived. Throws `ConfigError`; gathers the rest in `from`. */
-export function readAddresses(from: Reader, ports: Ports, host: AddressHost): Addresses {
+/**
+ * Resolves all addresses: expands templates, rejects host names and derives defaults. Throws
+ * `ConfigError` for fatal errors and collects the others in `from`.
+ */
+export function readAddresses(from: ConfigReader, ports: Ports, host: AddressHost): Addresses {
   const { interfaces } = host;
   const bindAddr = bindAddress(from, interfaces);
   const clientAddrs = from.has("client_addr") ? expand(from, "client_addr", interfaces) : [];
@@ -62,14 +65,14 @@ export function readAddresses(from: Reader, ports: Ports, host: AddressHost): Ad
     clientAddrs,
     advertiseAddr,
     advertiseAddrWan,
-    httpListen: listenOn(from, { key: "addresses.http", others: clientAddrs, port: ports.http, interfaces }),
-    httpsListen: listenOn(from, { key: "addresses.https", others: clientAddrs, port: ports.https, interfaces }),
-    dnsListen: listenOn(from, { key: "addresses.dns", others: clientAddrs, port: ports.dns, interfaces }),
-    taggedAddresses: tagged(from, advertiseAddr, advertiseAddrWan),
+    httpListen: getListenAddresses(from, { key: "addresses.http", others: clientAddrs, port: ports.http, interfaces }),
+    httpsListen: getListenAddresses(from, { key: "addresses.https", others: clientAddrs, port: ports.https, interfaces }),
+    dnsListen: getListenAddresses(from, { key: "addresses.dns", others: clientAddrs, port: ports.dns, interfaces }),
+    taggedAddresses: buildTaggedAddresses(from, advertiseAddr, advertiseAddrWan),
   };
 }
 
-function bindAddress(from: Reader, interfaces: ListInterfaces): string {
+function bindAddress(from: ConfigReader, interfaces: ListInterfaces): string {
   const found = expandTemplate(from, "bind_addr", interfaces)
     .split(/\s+/)
     .filter((part) => part !== "");
@@ -77,34 +80,34 @@ function bindAddress(from: Reader, interfaces: ListInterfaces): string {
   const [address = ""] = found;
   if (address.startsWith("unix://")) throw new ConfigError("bind_addr cannot be a unix socket");
   if (ipFamily(address) === undefined) {
-    const said = from.string("bind_addr");
+    const raw = from.string("bind_addr");
     throw new ConfigError(
-      `bind_addr cannot be empty${said === "" || said === address ? "" : `: ${JSON.stringify(said)} gives no address`}${address === "" ? "" : `: ${JSON.stringify(address)} is no IP`}`,
+      `bind_addr cannot be empty${raw === "" || raw === address ? "" : `: ${JSON.stringify(raw)} gives no address`}${address === "" ? "" : `: ${JSON.stringify(address)} is no IP`}`,
     );
   }
-  return bare(address);
+  return stripIpBrackets(address);
 }
 
-function advertiseAddress(from: Reader, bindAddr: string, host: AddressHost): string {
+function advertiseAddress(from: ConfigReader, bindAddr: string, host: AddressHost): string {
   const { interfaces } = host;
-  const byFamily = [4, 6].map((family) => singleAddress(from, `advertise_addr_ipv${family}`, interfaces));
-  const given = singleAddress(from, "advertise_addr", interfaces) ?? byFamily[bindAddr.includes(":") ? 1 : 0];
-  if (given !== undefined) {
-    if (isAnyAddress(given)) throw new ConfigError("Advertise address cannot be 0.0.0.0, :: or [::]");
-    return given;
+  const byFamily = [4, 6].map((family) => readSingleAddress(from, `advertise_addr_ipv${family}`, interfaces));
+  const configured = readSingleAddress(from, "advertise_addr", interfaces) ?? byFamily[bindAddr.includes(":") ? 1 : 0];
+  if (configured !== undefined) {
+    if (isAnyAddress(configured)) throw new ConfigError("Advertise address cannot be 0.0.0.0, :: or [::]");
+    return configured;
   }
   if (!isAnyAddress(bindAddr)) return bindAddr;
-  return detected(from, bindAddr, host);
+  return detectAdvertiseAddress(from, bindAddr, host);
 }
 
-function advertiseWan(from: Reader, lan: string, interfaces: ListInterfaces): string {
-  const byFamily = [4, 6].map((family) => singleAddress(from, `advertise_addr_wan_ipv${family}`, interfaces));
-  const given = singleAddress(from, "advertise_addr_wan", interfaces) ?? byFamily[lan.includes(":") ? 1 : 0];
-  if (given !== undefined && isAnyAddress(given)) throw new ConfigError("Advertise WAN address cannot be 0.0.0.0, :: or [::]");
-  return given ?? lan;
+function advertiseWan(from: ConfigReader, lan: string, interfaces: ListInterfaces): string {
+  const byFamily = [4, 6].map((family) => readSingleAddress(from, `advertise_addr_wan_ipv${family}`, interfaces));
+  const configured = readSingleAddress(from, "advertise_addr_wan", interfaces) ?? byFamily[lan.includes(":") ? 1 : 0];
+  if (configured !== undefined && isAnyAddress(configured)) throw new ConfigError("Advertise WAN address cannot be 0.0.0.0, :: or [::]");
+  return configured ?? lan;
 }
 
-function detected(from: Reader, bindAddr: string, { interfaces, lastAddress }: AddressHost): string {
+function detectAdvertiseAddress(from: ConfigReader, bindAddr: string, { interfaces, lastAddress }: AddressHost): string {
   if (bindAddr === "0.0.0.0") {
     const found = candidateAddresses(interfaces, lastAddress?.(from.string("data_dir")));
     const [first, second] = found;
@@ -114,10 +117,10 @@ function detected(from: Reader, bindAddr: string, { interfaces, lastAddress }: A
       return loopback;
     }
     if (first === undefined) throw new ConfigError("No private IPv4 address found: please configure one with 'bind' and/or 'advertise'");
-    if (second !== undefined) throw new ConfigError(severalAddresses(found));
+    if (second !== undefined) throw new ConfigError(formatMultipleAddressesError(found));
     return first.address;
   }
-  const found = fillAddress('{{ GetPublicInterfaces | include "type" "IPv6" | limit 1 | attr "address" }}', interfaces);
+  const found = expandAddressTemplate('{{ GetPublicInterfaces | include "type" "IPv6" | limit 1 | attr "address" }}', interfaces);
   if (found === "") throw new ConfigError("No public IPv6 address found: please configure one with 'bind' and/or 'advertise'");
   return found;
 }
@@ -134,14 +137,17 @@ function candidateAddresses(interfaces: ListInterfaces, last: string | undefined
   return previous === undefined ? candidates : [previous];
 }
 
-/** The IPv4 address of a machine without a network; `undefined`: it has one. */
+/**
+ * Returns the loopback IPv4 address if the machine has no other IPv4 address, or `undefined`
+ * otherwise.
+ */
 function onlyLoopback(interfaces: ListInterfaces): string | undefined {
   const all = interfaces().filter(({ family }) => family === 4);
   return all.every(({ loopback }) => loopback) ? all[0]?.address : undefined;
 }
 
-/** Which addresses there are, and what to write for each: whoever reads this need not look for more. */
-function severalAddresses(found: readonly NetInterface[]): string {
+/** Builds an error message that lists each candidate address with the flag that selects it. */
+function formatMultipleAddressesError(found: readonly NetInterface[]): string {
   const lines = found.slice(0, ADDRESSES_SHOWN_MAX).map(({ name, address }) => {
     const alone = found.filter((other) => other.name === name).length === 1;
     return `  ${address} (${name}): -bind=${alone ? `'{{ GetInterfaceIP "${name}" }}'` : address}`;
@@ -155,51 +161,54 @@ function severalAddresses(found: readonly NetInterface[]): string {
   ].join("\n");
 }
 
-/** One IP of a setting, templates filled in; `undefined` when it is not set. */
-export function singleAddress(from: Reader, key: string, interfaces: ListInterfaces): string | undefined {
+/**
+ * Returns the single IP address in a setting after expanding templates, or `undefined` if it is not
+ * set.
+ */
+export function readSingleAddress(from: ConfigReader, key: string, interfaces: ListInterfaces): string | undefined {
   if (!from.has(key)) return undefined;
   const [first, ...more] = expandTemplate(from, key, interfaces)
     .split(/\s+/)
     .filter((part) => part !== "");
   if (first === undefined) return undefined;
-  const wrong = [first, ...more].find((part) => ipFamily(part) === undefined);
-  if (wrong?.startsWith("unix://") === true) from.errors.push(`${key} cannot be a unix socket`);
-  else if (wrong !== undefined) from.errors.push(`${key}: invalid ip address: ${wrong}`);
+  const invalid = [first, ...more].find((part) => ipFamily(part) === undefined);
+  if (invalid?.startsWith("unix://") === true) from.errors.push(`${key} cannot be a unix socket`);
+  else if (invalid !== undefined) from.errors.push(`${key}: invalid ip address: ${invalid}`);
   else if (more.length > 0) from.errors.push(`${key}: multiple addresses found: ${[first, ...more].join(" ")}`);
-  else return bare(first);
+  else return stripIpBrackets(first);
   return undefined;
 }
 
-function listenOn(
-  from: Reader,
+function getListenAddresses(
+  from: ConfigReader,
   { key, others, port, interfaces }: { readonly key: string; readonly others: readonly string[]; readonly port: number; readonly interfaces: ListInterfaces },
 ): readonly string[] {
   const own = from.has(key) ? expand(from, key, interfaces) : others;
   return own.flatMap((address) => (address.startsWith("unix://") ? [address] : port > 0 ? [joinHostPort(address, port)] : []));
 }
 
-function expand(from: Reader, key: string, interfaces: ListInterfaces): readonly string[] {
+function expand(from: ConfigReader, key: string, interfaces: ListInterfaces): readonly string[] {
   const parts = expandTemplate(from, key, interfaces)
     .split(/\s+/)
     .filter((part) => part !== "");
-  const wrong = parts.find((part) => !part.startsWith("unix://") && ipFamily(part) === undefined);
-  if (wrong !== undefined) from.errors.push(`${key}: invalid ip address: ${wrong}`);
-  return wrong === undefined ? parts.map((part) => (part.startsWith("unix://") ? part : bare(part))) : [];
+  const invalid = parts.find((part) => !part.startsWith("unix://") && ipFamily(part) === undefined);
+  if (invalid !== undefined) from.errors.push(`${key}: invalid ip address: ${invalid}`);
+  return invalid === undefined ? parts.map((part) => (part.startsWith("unix://") ? part : stripIpBrackets(part))) : [];
 }
 
-function expandTemplate(from: Reader, key: string, interfaces: ListInterfaces): string {
+function expandTemplate(from: ConfigReader, key: string, interfaces: ListInterfaces): string {
   const text = from.string(key);
   try {
-    for (const pipe of singlePipes(text)) if (fillAddress(pipe, interfaces) === "") from.warn(`${key}: ${pipe} gives no address`);
-    return fillAddress(text, interfaces);
+    for (const pipe of extractPipelines(text)) if (expandAddressTemplate(pipe, interfaces) === "") from.warn(`${key}: ${pipe} gives no address`);
+    return expandAddressTemplate(text, interfaces);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     from.errors.push(`${key}: ${error.message}`);
-    return "127.0.0.1"; // never used: the error above ends the start
+    return "127.0.0.1"; // Never used, because the error above aborts startup.
   }
 }
 
-function tagged(from: Reader, lan: string, wan: string): Readonly<Record<string, string>> {
+function buildTaggedAddresses(from: ConfigReader, lan: string, wan: string): Readonly<Record<string, string>> {
   const tags: Record<string, string> = { ...from.stringMap("tagged_addresses"), lan, wan };
   tags[`lan_ipv${lan.includes(":") ? 6 : 4}`] = lan;
   tags[`wan_ipv${wan.includes(":") ? 6 : 4}`] = wan;

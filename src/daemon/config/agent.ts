@@ -1,19 +1,19 @@
-import type { Reader } from "./reader.ts";
-import { type ValuesOf, valuesOf } from "./table/entry.ts";
+import type { ConfigReader } from "./reader.ts";
+import { type SettingValues, readSettings } from "./table/entry.ts";
 import { AGENT } from "./table/node.ts";
 
-/** What an agent does about its own services and checks. Durations in milliseconds. */
-export interface AgentSettings extends ValuesOf<typeof AGENT> {
-  /** `enable_local_script_checks`, or `enable_script_checks`. */
+/** Settings for the agent's local services and checks. Durations are in milliseconds. */
+export interface AgentSettings extends SettingValues<typeof AGENT> {
+  /** True if `enable_local_script_checks` or `enable_script_checks` is set. */
   readonly localPrograms: boolean;
-  /** `disable_remote_exec` is false: it is not so unless said. */
+  /** True only if `disable_remote_exec` is explicitly set to false. */
   readonly remoteExec: boolean;
-  /** `ports.sidecar_min_port`, `ports.sidecar_max_port`. */
+  /** The range from `ports.sidecar_min_port` to `ports.sidecar_max_port`. */
   readonly sidecarPorts: { readonly min: number; readonly max: number };
 }
 
-export function agentSettings(from: Reader): AgentSettings {
-  const values = valuesOf(from, AGENT);
+export function agentSettings(from: ConfigReader): AgentSettings {
+  const values = readSettings(from, AGENT);
   return {
     ...values,
     localPrograms: values.remotePrograms || from.bool("enable_local_script_checks"),

@@ -1,31 +1,31 @@
-import type { Reader } from "./reader.ts";
+import type { ConfigReader } from "./reader.ts";
 import { type Definition, isTree } from "./settings.ts";
 
-/** A file that tells who changed what. */
+/** An audit log file. */
 export interface AuditSink {
   readonly path: string;
-  /** 0: a new file is begun whatever the size of the last one. */
+  /** File size that triggers rotation, or 0 to disable rotation by size. */
   readonly rotateBytes: number;
   readonly rotateMs: number;
-  /** Old files to keep; 0: all, -1: none. */
+  /** Number of rotated files to keep: 0 keeps all, and -1 keeps none. */
   readonly rotateMaxFiles: number;
 }
 
-/** What each sink may say besides: there is one way to do it. Consul Enterprise docs, `audit`. */
-const FIXED: Readonly<Record<string, string>> = { type: "file", format: "json", delivery_guarantee: "best-effort" };
+/** Sink options from Consul Enterprise's `audit` block that have only one supported value. */
+const FIXED_OPTIONS: Readonly<Record<string, string>> = { type: "file", format: "json", delivery_guarantee: "best-effort" };
 
-/** The files of `audit`; none when it is off. */
-export function auditSinks(from: Reader): readonly AuditSink[] {
+/** Returns the configured audit sinks, or an empty list if auditing is disabled. */
+export function auditSinks(from: ConfigReader): readonly AuditSink[] {
   if (!from.bool("audit.enabled")) return [];
   const sinks = from.trees("audit.sink").flatMap((named) => Object.entries(named));
   if (sinks.length === 0) from.errors.push("audit: it is enabled, but no sink says where to write");
-  return sinks.flatMap(([name, sink]) => (isTree(sink) ? [sinkOf(from, `audit.sink.${name}`, sink)] : []));
+  return sinks.flatMap(([name, sink]) => (isTree(sink) ? [parseSink(from, `audit.sink.${name}`, sink)] : []));
 }
 
-function sinkOf(from: Reader, key: string, sink: Definition): AuditSink {
+function parseSink(from: ConfigReader, key: string, sink: Definition): AuditSink {
   const text = (name: string): string => (typeof sink[name] === "string" ? sink[name] : "");
   const number = (name: string): number => (typeof sink[name] === "number" ? sink[name] : 0);
-  for (const [name, only] of Object.entries(FIXED))
+  for (const [name, only] of Object.entries(FIXED_OPTIONS))
     if (text(name) !== "" && text(name) !== only) from.errors.push(`${key}.${name}: must be ${JSON.stringify(only)}, not ${JSON.stringify(text(name))}`);
   if (text("path") === "") from.errors.push(`${key}.path: missing`);
   return {

@@ -1,6 +1,6 @@
 import type { LogLevel } from "../../lib/platform/index.ts";
 import { accessConfig } from "./access.ts";
-import { fillAddressLists } from "./address-lists.ts";
+import { expandAddressLists } from "./address-lists.ts";
 import { type AddressHost, readAddresses, readPorts } from "./addresses.ts";
 import { agentSettings } from "./agent.ts";
 import { auditSinks } from "./audit.ts";
@@ -13,29 +13,30 @@ import { engineSettings } from "./engine.ts";
 import { gossipSettings } from "./gossip.ts";
 import { joinHostPort } from "./ip.ts";
 import { mergeSettings } from "./merge.ts";
-import { Reader } from "./reader.ts";
+import { ConfigReader } from "./reader.ts";
 import type { HttpSettings, LogSettings, RuntimeConfig } from "./runtime.ts";
 import type { Definition } from "./settings.ts";
 import { AUTOPILOT, JOIN, RAFT } from "./table/cluster.ts";
-import { valuesOf } from "./table/entry.ts";
+import { readSettings } from "./table/entry.ts";
 import { HTTP, LIMITS, UI, UNIX_SOCKETS } from "./table/http.ts";
 import { LOG, TELEMETRY } from "./table/log.ts";
 import { GENERAL } from "./table/node.ts";
 import { tlsSettings } from "./tls.ts";
-import { checkDistinct, checkOpenFiles, checkServerPort, remarks, validate } from "./validate.ts";
+import { checkDistinctAddresses, checkOpenFiles, checkServerPort, getStartupWarnings, validate } from "./validate.ts";
 
-/** What a configuration needs to know of the machine. */
+/** Information about the host that is needed to build a configuration. */
 export interface Host extends AddressHost {
   readonly hostName: () => string;
-  /** Files that this process may have open at once; `undefined`: not known. */
+  /** Returns the process's open file limit, or `undefined` if it is unknown. */
   readonly openFilesMax?: () => number | undefined;
 }
 
 const LOG_LEVELS: Readonly<Record<string, LogLevel>> = { trace: "trace", debug: "debug", info: "info", warn: "warn", err: "error", error: "error" };
 
 /**
- * Makes the configuration of an agent out of what its sources said, in the order in which they count.
- * Throws `ConfigError` with everything that is wrong, in Consul's words where it has them.
+ * Builds the agent's configuration by merging the sources in order, with later ones taking
+ * precedence. Throws a `ConfigError` that lists all problems, using Consul's messages where they
+ * exist.
  */
 export function buildConfig({
   settings,
@@ -46,10 +47,10 @@ export function buildConfig({
   readonly devMode: boolean;
   readonly host: Host;
 }): RuntimeConfig {
-  const said = mergeSettings(settings);
+  const explicit = mergeSettings(settings);
   const emptyLists: string[] = [];
-  const merged = fillAddressLists(mergeSettings([DEFAULTS, ...(devMode ? [DEV_DEFAULTS] : []), said]), host.interfaces, (text) => emptyLists.push(text));
-  const from = new Reader(merged);
+  const merged = expandAddressLists(mergeSettings([DEFAULTS, ...(devMode ? [DEV_DEFAULTS] : []), explicit]), host.interfaces, (text) => emptyLists.push(text));
+  const from = new ConfigReader(merged);
   const nodeName = from.has("node_name") && from.string("node_name") !== "" ? from.string("node_name") : host.hostName();
   const datacenter = from.string("datacenter").toLowerCase();
   const contentPath = `/${from.string("ui_content_path").replace(/^\/+|\/+$/g, "")}/`.replace("//", "/");
@@ -62,11 +63,11 @@ export function buildConfig({
   checkServerPort(config.server, ports);
   checkAutoConfig(config);
   checkOpenFiles(config.limits.httpMaxConnsPerClient, host.openFilesMax?.());
-  checkDistinct({ addresses, config });
-  return frozen({ ...config, warnings: [...emptyLists, ...from.warnings, ...remarks(from, nodeName), ...effectless(said)] });
+  checkDistinctAddresses({ addresses, config });
+  return deepFreeze({ ...config, warnings: [...emptyLists, ...from.warnings, ...getStartupWarnings(from, nodeName), ...getIgnoredKeyWarnings(explicit)] });
 }
 
-interface Settled {
+interface ResolvedSettings {
   readonly devMode: boolean;
   readonly nodeName: string;
   readonly datacenter: string;
@@ -76,10 +77,10 @@ interface Settled {
   readonly gossip: RuntimeConfig["gossip"];
 }
 
-function assemble(from: Reader, { devMode, nodeName, datacenter, contentPath, ports, addresses, gossip }: Settled): RuntimeConfig {
+function assemble(from: ConfigReader, { devMode, nodeName, datacenter, contentPath, ports, addresses, gossip }: ResolvedSettings): RuntimeConfig {
   const expect = from.number("bootstrap_expect", 0);
   return {
-    ...valuesOf(from, GENERAL),
+    ...readSettings(from, GENERAL),
     devMode,
     server: from.bool("server"),
     datacenter,
@@ -98,18 +99,18 @@ function assemble(from: Reader, { devMode, nodeName, datacenter, contentPath, po
     rpcAdvertise: joinHostPort(addresses.advertiseAddr, ports.server),
     taggedAddresses: addresses.taggedAddresses,
     gossip,
-    raft: valuesOf(from, RAFT),
-    autopilot: valuesOf(from, AUTOPILOT),
-    limits: valuesOf(from, LIMITS),
+    raft: readSettings(from, RAFT),
+    autopilot: readSettings(from, AUTOPILOT),
+    limits: readSettings(from, LIMITS),
     http: httpSettings(from, addresses),
     tls: tlsSettings(from),
     autoConfig: autoConfig(from),
     dns: dnsConfig(from, addresses.dnsListen),
     log: logSettings(from),
     audit: auditSinks(from),
-    telemetry: valuesOf(from, TELEMETRY),
-    join: valuesOf(from, JOIN),
-    ui: { ...valuesOf(from, UI), contentPath },
+    telemetry: readSettings(from, TELEMETRY),
+    join: readSettings(from, JOIN),
+    ui: { ...readSettings(from, UI), contentPath },
     access: accessConfig(from),
     agent: agentSettings(from),
     engine: engineSettings(from),
@@ -123,22 +124,22 @@ function assemble(from: Reader, { devMode, nodeName, datacenter, contentPath, po
   };
 }
 
-function httpSettings(from: Reader, { httpListen, httpsListen }: ReturnType<typeof readAddresses>): HttpSettings {
-  return { ...valuesOf(from, HTTP), listen: httpListen, secureListen: httpsListen, unixSocket: valuesOf(from, UNIX_SOCKETS) };
+function httpSettings(from: ConfigReader, { httpListen, httpsListen }: ReturnType<typeof readAddresses>): HttpSettings {
+  return { ...readSettings(from, HTTP), listen: httpListen, secureListen: httpsListen, unixSocket: readSettings(from, UNIX_SOCKETS) };
 }
 
-function logSettings(from: Reader): LogSettings {
+function logSettings(from: ConfigReader): LogSettings {
   const level = LOG_LEVELS[from.string("log_level").toLowerCase()];
   if (level === undefined) from.errors.push(`Invalid log level: ${from.string("log_level")}. Valid log levels are: TRACE, DEBUG, INFO, WARN, ERR`);
-  return { ...valuesOf(from, LOG), level: level ?? "info" };
+  return { ...readSettings(from, LOG), level: level ?? "info" };
 }
 
-function effectless(said: Definition): readonly string[] {
-  const keys = keysWithEffect(said, "none");
+function getIgnoredKeyWarnings(explicit: Definition): readonly string[] {
+  const keys = keysWithEffect(explicit, "none");
   return keys.length === 0 ? [] : [`These settings have no effect in this version: ${keys.join(", ")}`];
 }
 
-function frozen<T extends object>(value: T): T {
-  for (const part of Object.values(value)) if (typeof part === "object" && part !== null && !Object.isFrozen(part)) frozen(part);
+function deepFreeze<T extends object>(value: T): T {
+  for (const part of Object.values(value)) if (typeof part === "object" && part !== null && !Object.isFrozen(part)) deepFreeze(part);
   return Object.freeze(value);
 }

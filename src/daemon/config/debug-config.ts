@@ -1,6 +1,6 @@
 import { formatDurationMs } from "../../lib/util/duration.ts";
 import type { JsonObject, JsonValue } from "../../lib/util/json.ts";
-import { Reader } from "./reader.ts";
+import { ConfigReader } from "./reader.ts";
 import type { PoolSettings, RuntimeConfig } from "./runtime.ts";
 import { type Definition, isList, isTree, type Setting } from "./settings.ts";
 import { SETTINGS } from "./table/index.ts";
@@ -8,11 +8,12 @@ import { SETTINGS } from "./table/index.ts";
 const SECRET_KEY = /token|secret|password|encrypt_key|private_key|authorization/i;
 
 /**
- * What `agent/self` shows of a configuration, under Consul's names: the settings of the table that have one, and below what is made of several settings.
- * What is secret is hidden: anyone may read it.
+ * Builds the `DebugConfig` object of `agent/self`, using Consul's field names. It combines the
+ * settings that define a `shown` name with derived values. Secrets are redacted because the output
+ * is widely readable.
  */
 export function debugConfig(config: RuntimeConfig, known: { readonly nodeId: string; readonly version: string }): JsonObject {
-  const { Telemetry, Logging, AutoConfig, ...plain } = shownSettings(new Reader(config.merged));
+  const { Telemetry, Logging, AutoConfig, ...plain } = getDebugSettings(new ConfigReader(config.merged));
   const { log, telemetry } = config;
   return {
     ...plain,
@@ -22,7 +23,7 @@ export function debugConfig(config: RuntimeConfig, known: { readonly nodeId: str
     ...dns(config),
     ...raft(config),
     ...access(config),
-    ...tlsOverrides(new Reader(config.merged)),
+    ...tlsOverrides(new ConfigReader(config.merged)),
     AutoConfig: { ...(AutoConfig as JsonObject), Authorizer: NO_AUTHORIZER },
     Logging: { ...(Logging as JsonObject), LogLevel: log.level === "error" ? "ERR" : log.level.toUpperCase(), Name: "" },
     Telemetry: {
@@ -38,8 +39,8 @@ export function debugConfig(config: RuntimeConfig, known: { readonly nodeId: str
   };
 }
 
-/** The settings that have a name here; a dot in it leads into an object. */
-function shownSettings(from: Reader): JsonObject {
+/** Returns the settings that define a `shown` name. A dot in the name creates a nested object. */
+function getDebugSettings(from: ConfigReader): JsonObject {
   const all: Record<string, JsonValue> = {};
   for (const { shown, show } of SETTINGS) {
     if (shown === undefined) continue;
@@ -50,7 +51,7 @@ function shownSettings(from: Reader): JsonObject {
 }
 
 /** Returns the switches set under `tls.<interface>`, by the names of their top-level equivalents. */
-function tlsOverrides(from: Reader): JsonObject {
+function tlsOverrides(from: ConfigReader): JsonObject {
   const keys = Object.entries({
     VerifyIncomingHTTPS: "tls.https.verify_incoming",
     VerifyIncomingRPC: "tls.internal_rpc.verify_incoming",
@@ -64,7 +65,7 @@ function node(config: RuntimeConfig, { nodeId, version }: { readonly nodeId: str
   return {
     Bootstrap: config.bootstrap,
     BootstrapExpect: config.bootstrapExpect,
-    Checks: hidden(config.checks),
+    Checks: redact(config.checks),
     DataDir: config.dataDir,
     Datacenter: config.datacenter,
     DevMode: config.devMode,
@@ -74,11 +75,11 @@ function node(config: RuntimeConfig, { nodeId, version }: { readonly nodeId: str
     NodeName: config.nodeName,
     PrimaryDatacenter: config.primaryDatacenter,
     Revision: "",
-    Services: hidden(config.services),
+    Services: redact(config.services),
     SkipLeaveOnInt: config.skipLeaveOnInterrupt,
     Version: version,
     VersionPrerelease: "",
-    Watches: hidden(config.watches),
+    Watches: redact(config.watches),
   };
 }
 
@@ -91,12 +92,12 @@ function network(config: RuntimeConfig): JsonObject {
     ClientAddrs: [...config.clientAddrs],
     GRPCAddrs: [],
     GRPCPort: ports.grpc,
-    HTTPAddrs: http.listen.map(shownAddress),
+    HTTPAddrs: http.listen.map(formatAddress),
     HTTPPort: ports.http,
-    HTTPSAddrs: http.secureListen.map(shownAddress),
+    HTTPSAddrs: http.secureListen.map(formatAddress),
     HTTPSPort: ports.https,
-    RPCAdvertiseAddr: shownAddress(config.rpcAdvertise),
-    RPCBindAddr: shownAddress(config.rpcBind),
+    RPCAdvertiseAddr: formatAddress(config.rpcAdvertise),
+    RPCBindAddr: formatAddress(config.rpcBind),
     ServerPort: ports.server,
     TaggedAddresses: { ...config.taggedAddresses },
     UIContentPath: config.ui.contentPath,
@@ -115,8 +116,8 @@ function gossip({ gossip: { lan, wan, keyringFile }, ports }: RuntimeConfig): Js
 
 function poolAddresses(kind: "LAN" | "WAN", pool: PoolSettings | undefined): JsonObject {
   return {
-    [`SerfAdvertiseAddr${kind}`]: pool === undefined ? "" : shownAddress(pool.advertise),
-    [`SerfBindAddr${kind}`]: pool === undefined ? "" : shownAddress(pool.bind),
+    [`SerfAdvertiseAddr${kind}`]: pool === undefined ? "" : formatAddress(pool.advertise),
+    [`SerfBindAddr${kind}`]: pool === undefined ? "" : formatAddress(pool.bind),
   };
 }
 
@@ -140,11 +141,11 @@ function raft({ raft: { multiplier } }: RuntimeConfig): JsonObject {
 }
 
 function access({ access: { enabled }, primaryDatacenter, merged }: RuntimeConfig): JsonObject {
-  const ciphers = new Reader(merged).string("tls_cipher_suites");
+  const ciphers = new ConfigReader(merged).string("tls_cipher_suites");
   return { ACLDatacenter: primaryDatacenter, ACLsEnabled: enabled, TLSCipherSuites: ciphers === "" ? [] : ciphers.split(",") };
 }
 
-/** What is not there. Consul shows its empty settings in full. */
+/** An empty authorizer. Consul reports every field even if none is set. */
 const NO_AUTHORIZER: JsonObject = {
   AllowReuse: false,
   AuthMethod: {
@@ -181,13 +182,13 @@ function prefixes(rules: readonly string[], sign: string): readonly string[] {
   return rules.filter((rule) => rule.startsWith(sign) && rule.length > 1).map((rule) => rule.slice(1));
 }
 
-/** As it was written, but for what may be a secret. */
-function hidden(value: Setting | readonly Definition[]): JsonValue {
-  if (isList(value)) return value.map((item) => hidden(item));
+/** Returns the value with possible secrets redacted. */
+function redact(value: Setting | readonly Definition[]): JsonValue {
+  if (isList(value)) return value.map((item) => redact(item));
   if (!isTree(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, SECRET_KEY.test(key) ? "hidden" : hidden(inner)]));
+  return Object.fromEntries(Object.entries(value).map(([key, inner]) => [key, SECRET_KEY.test(key) ? "hidden" : redact(inner)]));
 }
 
-function shownAddress(address: string): string {
+function formatAddress(address: string): string {
   return address.startsWith("unix://") ? address : `tcp://${address}`;
 }

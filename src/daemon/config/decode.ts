@@ -1,12 +1,12 @@
 import { unreachable } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
-import { inOwnSpelling } from "./other-spellings.ts";
-import type { Keys, Kind } from "./schema/kinds.ts";
+import { translateKeyAliases } from "./key-aliases.ts";
+import type { KeySchema, SettingKind } from "./schema/kinds.ts";
 import { ROOT } from "./schema/root.ts";
 import type { Definition, Setting } from "./settings.ts";
 
-/** A configuration source is at fault. The texts are Consul's where it has one. */
+/** A configuration source is invalid. Messages match Consul's where it has an equivalent. */
 export class ConfigError extends KvorumError {
   override readonly name = "ConfigError";
   constructor(message: string, options?: { readonly cause?: unknown }) {
@@ -14,85 +14,87 @@ export class ConfigError extends KvorumError {
   }
 }
 
-interface Found {
+interface DecodeContext {
   readonly unknown: string[];
   readonly wrong: string[];
-  /** How whole numbers are called in errors: HCL has them, JSON does not. */
+  /** Type name for integers in error messages. HCL has an integer type, but JSON does not. */
   readonly numberName: string;
 }
 
 /**
- * Checks a parsed file against the known keys and gives it back with keys in their one spelling, those of other versions of Consul included.
- * Keys match without case. A list of one where one thing is expected counts as that thing, since that is how HCL blocks
- * arrive. `null` is as if the key were not there. Throws `ConfigError` that names every wrong type, else every unknown key.
+ * Validates a parsed file against the schema and normalizes its keys, including aliases from other
+ * Consul versions. Keys are case-insensitive. A one-element list is accepted in place of a single
+ * value, because HCL blocks are parsed that way. `null` means unset. Throws a `ConfigError` that
+ * lists all type errors or, if there are none, all unknown keys.
  */
 export function decodeConfig(raw: JsonValue, format: "json" | "hcl"): Definition {
   if (!isObject(raw)) throw new ConfigError(`json: cannot unmarshal ${jsonName(raw)} into Go value of type map[string]interface {}`);
-  const { settings, unknown } = inOwnSpelling(raw);
-  const found: Found = { unknown: [...unknown], wrong: [], numberName: format === "hcl" ? "int" : "float64" };
-  const decoded = decodeObject(settings, ROOT, "", found);
-  if (found.wrong.length > 0)
+  const { settings, unknown } = translateKeyAliases(raw);
+  const context: DecodeContext = { unknown: [...unknown], wrong: [], numberName: format === "hcl" ? "int" : "float64" };
+  const decoded = decodeObject(settings, ROOT, "", context);
+  if (context.wrong.length > 0)
     throw new ConfigError(
-      `${found.wrong.length} error(s) decoding:\n\n${found.wrong
+      `${context.wrong.length} error(s) decoding:\n\n${context.wrong
         .sort()
         .map((text) => `* ${text}`)
         .join("\n")}`,
     );
-  if (found.unknown.length > 0) throw new ConfigError(listErrors(found.unknown.map((key) => `invalid config key ${key}`)));
+  if (context.unknown.length > 0) throw new ConfigError(listErrors(context.unknown.map((key) => `invalid config key ${key}`)));
   return decoded;
 }
 
-/** Several errors as one text, in the layout that Consul prints. */
+/** Formats multiple errors as one message, in Consul's layout. */
 export function listErrors(messages: readonly string[]): string {
   const head = messages.length === 1 ? "1 error occurred:" : `${messages.length} errors occurred:`;
   return `${head}\n${messages.map((message) => `\t* ${message}`).join("\n")}\n\n`;
 }
 
-function decodeObject(raw: { readonly [key: string]: JsonValue | undefined }, keys: Keys, path: string, found: Found): Definition {
+function decodeObject(raw: { readonly [key: string]: JsonValue | undefined }, keys: KeySchema, path: string, context: DecodeContext): Definition {
   const out: Record<string, Setting> = {};
   for (const [written, value] of Object.entries(raw)) {
-    const named = spelling(written, keys);
-    // Of two spellings of one key the exact one counts, and the other is none.
+    const named = getCanonicalKey(written, keys);
+    // If a key appears in two spellings, the canonical one wins and the other is reported as
+    // unknown.
     const key = named !== undefined && named !== written && Object.hasOwn(raw, named) ? undefined : named;
     const kind = key === undefined ? undefined : keys.kinds.get(key);
     if (key === undefined || kind === undefined) {
-      found.unknown.push(join(path, written));
+      context.unknown.push(join(path, written));
       continue;
     }
     if (value === null || value === undefined) continue;
-    const decoded = decodeValue(value, kind, join(path, key), found);
+    const decoded = decodeValue(value, kind, join(path, key), context);
     if (decoded !== undefined) out[key] = decoded;
   }
   return out;
 }
 
-function spelling(written: string, keys: Keys): string | undefined {
+function getCanonicalKey(written: string, keys: KeySchema): string | undefined {
   if (keys.kinds.has(written)) return written;
   const lower = written.toLowerCase();
   return keys.kinds.has(lower) ? lower : keys.aliases.get(lower);
 }
 
-function decodeValue(raw: JsonValue, kind: Kind, path: string, found: Found): Setting | undefined {
-  const value = kind.kind === "list" || kind.kind === "opaque" ? raw : unwrapped(raw);
+function decodeValue(raw: JsonValue, kind: SettingKind, path: string, context: DecodeContext): Setting | undefined {
+  const value = kind.kind === "list" || kind.kind === "opaque" ? raw : unwrapSingleton(raw);
   if (value === undefined || value === null) return undefined;
   switch (kind.kind) {
     case "string":
-      return typeof value === "string" ? value : wrong(`'${path}' expected type 'string', got unconvertible type '${goType(value, found)}'`, found);
+      return typeof value === "string" ? value : addTypeError(`'${path}' expected type 'string', got unconvertible type '${goType(value, context)}'`, context);
     case "bool":
-      return typeof value === "boolean" ? value : wrong(`'${path}' expected type 'bool', got unconvertible type '${goType(value, found)}'`, found);
+      return typeof value === "boolean" ? value : addTypeError(`'${path}' expected type 'bool', got unconvertible type '${goType(value, context)}'`, context);
     case "int":
     case "uint":
     case "uint32":
     case "uint64":
     case "float":
-      return decodeNumber(value, kind.kind, path, found);
+      return decodeNumber(value, kind.kind, path, context);
     case "list":
-      return decodeList(value, kind.of, path, found);
+      return decodeList(value, kind.of, path, context);
     case "map":
-      return decodeMap(value, kind.of, path, found);
+      return decodeMap(value, kind.of, path, context);
     case "object":
-      if (!isObject(value)) return wrong(`'${path}' expected a map, got '${shortType(value, found)}'`, found);
-      return decodeObject(value, kind.keys(), path, found);
+      if (!isObject(value)) return addTypeError(`'${path}' expected a map, got '${shortType(value, context)}'`, context);
+      return decodeObject(value, kind.keys(), path, context);
     case "opaque":
       return opaque(value);
     default:
@@ -100,39 +102,39 @@ function decodeValue(raw: JsonValue, kind: Kind, path: string, found: Found): Se
   }
 }
 
-function decodeNumber(value: JsonValue, kind: "int" | "uint" | "uint32" | "uint64" | "float", path: string, found: Found): Setting | undefined {
+function decodeNumber(value: JsonValue, kind: "int" | "uint" | "uint32" | "uint64" | "float", path: string, context: DecodeContext): Setting | undefined {
   if (typeof value !== "number" && typeof value !== "bigint") {
     const name = kind === "float" ? "float64" : kind;
-    return wrong(`'${path}' expected type '${name}', got unconvertible type '${goType(value, found)}'`, found);
+    return addTypeError(`'${path}' expected type '${name}', got unconvertible type '${goType(value, context)}'`, context);
   }
   const number = Number(value);
   if (kind === "float") return number;
   const whole = Math.trunc(number);
   if (kind !== "int" && whole < 0)
-    return wrong(`cannot parse '${path}', ${found.numberName === "int" && Number.isInteger(number) ? whole : number.toFixed(6)} overflows uint`, found);
-  if (!Number.isSafeInteger(whole)) return wrong(`cannot parse '${path}', ${value} is too large`, found);
+    return addTypeError(`cannot parse '${path}', ${context.numberName === "int" && Number.isInteger(number) ? whole : number.toFixed(6)} overflows uint`, context);
+  if (!Number.isSafeInteger(whole)) return addTypeError(`cannot parse '${path}', ${value} is too large`, context);
   return whole;
 }
 
-function decodeList(value: JsonValue, of: Kind, path: string, found: Found): Setting | undefined {
-  if (!Array.isArray(value)) return wrong(`'${path}': source data must be an array or slice, got ${shortType(value, found)}`, found);
+function decodeList(value: JsonValue, of: SettingKind, path: string, context: DecodeContext): Setting | undefined {
+  if (!Array.isArray(value)) return addTypeError(`'${path}': source data must be an array or slice, got ${shortType(value, context)}`, context);
   const out: Setting[] = [];
   for (const [at, item] of (value as readonly JsonValue[]).entries()) {
-    const decoded = decodeValue(item, of, `${path}[${at}]`, found);
+    const decoded = decodeValue(item, of, `${path}[${at}]`, context);
     if (decoded !== undefined) out.push(decoded);
   }
   return out;
 }
 
-function decodeMap(value: JsonValue, of: Kind, path: string, found: Found): Setting | undefined {
-  if (!isObject(value)) return wrong(`'${path}' expected a map, got '${shortType(value, found)}'`, found);
+function decodeMap(value: JsonValue, of: SettingKind, path: string, context: DecodeContext): Setting | undefined {
+  if (!isObject(value)) return addTypeError(`'${path}' expected a map, got '${shortType(value, context)}'`, context);
   const out: [string, Setting][] = [];
   for (const [key, item] of Object.entries(value)) {
     if (item === undefined || item === null) continue;
-    const decoded = decodeValue(item, of, `${path}[${key}]`, found);
+    const decoded = decodeValue(item, of, `${path}[${key}]`, context);
     if (decoded !== undefined) out.push([key, decoded]);
   }
-  return Object.fromEntries(out); // keys here are the users': one may be "__proto__"
+  return Object.fromEntries(out); // The keys are user-defined, so one may be "__proto__".
 }
 
 function opaque(value: JsonValue): Setting | undefined {
@@ -142,13 +144,13 @@ function opaque(value: JsonValue): Setting | undefined {
   if (isList(value)) return value.map(opaque).filter((item) => item !== undefined);
   const out: [string, Setting][] = [];
   for (const [key, item] of Object.entries(value)) {
-    const kept = item === undefined ? undefined : opaque(item);
-    if (kept !== undefined) out.push([key, kept]);
+    const decoded = item === undefined ? undefined : opaque(item);
+    if (decoded !== undefined) out.push([key, decoded]);
   }
   return Object.fromEntries(out);
 }
 
-function unwrapped(value: JsonValue): JsonValue | undefined {
+function unwrapSingleton(value: JsonValue): JsonValue | undefined {
   let inner: JsonValue | undefined = value;
   while (inner !== undefined && isList(inner) && inner.length === 1) inner = inner[0];
   return inner;
@@ -162,8 +164,8 @@ function isObject(value: JsonValue): value is { readonly [key: string]: JsonValu
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-function wrong(text: string, found: Found): undefined {
-  found.wrong.push(text);
+function addTypeError(text: string, context: DecodeContext): undefined {
+  context.wrong.push(text);
   return undefined;
 }
 
@@ -171,13 +173,13 @@ function join(path: string, key: string): string {
   return path === "" ? key : `${path}.${key}`;
 }
 
-function goType(value: JsonValue, found: Found): string {
+function goType(value: JsonValue, context: DecodeContext): string {
   if (typeof value === "object") return isList(value) ? "[]interface {}" : "map[string]interface {}";
-  return shortType(value, found);
+  return shortType(value, context);
 }
 
-function shortType(value: JsonValue, found: Found): string {
-  if (typeof value === "number" || typeof value === "bigint") return Number.isInteger(Number(value)) ? found.numberName : "float64";
+function shortType(value: JsonValue, context: DecodeContext): string {
+  if (typeof value === "number" || typeof value === "bigint") return Number.isInteger(Number(value)) ? context.numberName : "float64";
   if (typeof value === "boolean") return "bool";
   if (typeof value === "string") return "string";
   return isList(value) ? "slice" : "map";

@@ -1,13 +1,16 @@
-import { type Definition, type Setting, settingsTree } from "./settings.ts";
+import { type Definition, type Setting, buildSettingsTree } from "./settings.ts";
 import { SETTINGS } from "./table/index.ts";
 
-/** What holds when nothing is said, but for settings with an older name, which may say it. */
-export const DEFAULTS: Definition = treeOf("default");
-/** What `-dev` says before files and flags speak. */
-export const DEV_DEFAULTS: Definition = treeOf("inDev");
+/**
+ * Default values. Settings with a legacy name are omitted, so that a default does not override a
+ * value set under that name.
+ */
+export const DEFAULTS: Definition = buildDefaults("default");
+/** Defaults for `-dev` mode. Files and flags override them. */
+export const DEV_DEFAULTS: Definition = buildDefaults("inDev");
 
-function treeOf(which: "default" | "inDev"): Definition {
-  return settingsTree(
+function buildDefaults(which: "default" | "inDev"): Definition {
+  return buildSettingsTree(
     SETTINGS.flatMap((entry): [string, Setting][] => {
       const value = entry[which];
       return value === undefined || entry.formerly !== undefined ? [] : [[entry.key, value]];

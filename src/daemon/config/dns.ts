@@ -1,45 +1,48 @@
 import { DurationError, durationToMs, parseDuration } from "../../lib/util/duration.ts";
-import { bare, ipFamily, joinHostPort, type ListenAddress } from "./ip.ts";
-import type { Reader } from "./reader.ts";
+import { stripIpBrackets, ipFamily, joinHostPort, type ListenAddress } from "./ip.ts";
+import type { ConfigReader } from "./reader.ts";
 import { DNS, SOA } from "./table/dns.ts";
-import { type ValuesOf, valuesOf } from "./table/entry.ts";
+import { type SettingValues, readSettings } from "./table/entry.ts";
 
-/** DNS. Durations in milliseconds, but TTLs, which the wire has in seconds. Consul configuration docs, `dns_config`. */
-export interface DnsConfig extends ValuesOf<typeof DNS> {
-  /** `ip:port` each, for UDP and TCP; empty: off. */
+/**
+ * DNS settings (Consul's `dns_config`). Durations are in milliseconds, except TTLs, which are in
+ * seconds.
+ */
+export interface DnsConfig extends SettingValues<typeof DNS> {
+  /** The `ip:port` addresses to listen on over UDP and TCP. Empty if DNS is disabled. */
   readonly listen: readonly ListenAddress[];
-  /** Lower case, without dots at either end; the second empty when there is none. */
+  /** Lowercase, without leading or trailing dots. `altDomain` is empty if it is not set. */
   readonly domain: string;
   readonly altDomain: string;
   readonly nodeTtlS: number;
   readonly serviceTtlS: Readonly<Record<string, number>>;
-  readonly soa: ValuesOf<typeof SOA>;
-  /** `host:port`, in the order in which they are asked. */
+  readonly soa: SettingValues<typeof SOA>;
+  /** Upstream servers as `host:port`, in query order. */
   readonly recursors: readonly string[];
 }
 
-export function dnsConfig(from: Reader, listen: readonly ListenAddress[]): DnsConfig {
+export function dnsConfig(from: ConfigReader, listen: readonly ListenAddress[]): DnsConfig {
   return {
-    ...valuesOf(from, DNS),
+    ...readSettings(from, DNS),
     listen,
-    domain: domainOf(from.string("domain", "consul.")),
-    altDomain: domainOf(from.string("alt_domain")),
+    domain: normalizeDomain(from.string("domain", "consul.")),
+    altDomain: normalizeDomain(from.string("alt_domain")),
     nodeTtlS: seconds(from.duration("dns_config.node_ttl", 0)),
     serviceTtlS: serviceTtls(from),
-    soa: valuesOf(from, SOA),
+    soa: readSettings(from, SOA),
     recursors: from.strings("recursors").map(withPort),
   };
 }
 
-function domainOf(text: string): string {
+function normalizeDomain(text: string): string {
   return text.toLowerCase().replace(/^\.+|\.+$/g, "");
 }
 
-function serviceTtls(from: Reader): Readonly<Record<string, number>> {
+function serviceTtls(from: ConfigReader): Readonly<Record<string, number>> {
   return Object.fromEntries(Object.entries(from.stringMap("dns_config.service_ttl")).map(([service, text]) => [service, seconds(ttlMs(text))]));
 }
 
-/** What is no duration has been told of already (`section-rules.ts`). */
+/** Parses a TTL. Returns 0 for an invalid duration, which `section-rules.ts` reports. */
 function ttlMs(text: string): number {
   try {
     return durationToMs(parseDuration(text));
@@ -49,13 +52,13 @@ function ttlMs(text: string): number {
   }
 }
 
-/** Whole seconds, as many as a record can say. */
+/** Converts milliseconds to whole seconds, clamped to the range of a DNS TTL. */
 function seconds(ms: number): number {
   return Math.min(0xffff_ffff, Math.max(0, Math.floor(ms / 1000)));
 }
 
-/** An IP or a name, with port 53 where it has none. */
+/** Appends port 53 to an IP address or host name that has no port. */
 function withPort(recursor: string): string {
-  if (ipFamily(recursor) !== undefined) return joinHostPort(bare(recursor), 53);
+  if (ipFamily(recursor) !== undefined) return joinHostPort(stripIpBrackets(recursor), 53);
   return /:\d{1,5}$/.test(recursor) ? recursor : `${recursor}:53`;
 }

@@ -1,70 +1,75 @@
 import { ConfigError } from "./decode.ts";
-import type { Kind } from "./schema/kinds.ts";
-import { type Definition, type Setting, settingsTree } from "./settings.ts";
+import type { SettingKind } from "./schema/kinds.ts";
+import { type Definition, type Setting, buildSettingsTree } from "./settings.ts";
 import type { SettingEntry } from "./table/entry.ts";
 import { SETTINGS } from "./table/index.ts";
 
-/** How a flag of `agent` is read; `pairs` are `key:value` texts that may be given several times. */
+/** The value type of an `agent` flag. `parsePairs` is a repeatable `key:value` flag. */
 export type AgentFlagKind = "string" | "bool" | "int" | "strings" | "pairs";
 
 export interface AgentFlag {
   readonly name: string;
   readonly kind: AgentFlagKind;
-  /** The configuration key that it sets; empty for flags that say where the configuration is. */
+  /**
+   * The configuration key that the flag sets. Empty for flags that select configuration sources.
+   */
   readonly key: string;
   readonly help: string;
 }
 
-/** Flags that say where the configuration is, and set nothing. */
+/** Flags that select configuration sources instead of setting a key. */
 const SOURCES: readonly AgentFlag[] = [
-  flag("config-dir", "strings", "Folder with configuration files, .json and .hcl, read in the order of their names. May be given several times."),
-  flag("config-file", "strings", "Configuration file, .json or .hcl. May be given several times."),
-  flag("config-format", "string", "Reads all configuration files as 'json' or 'hcl', whatever their ending."),
-  flag("dev", "bool", "Starts a server for trying things out, which keeps everything in memory."),
-  flag("hcl", "strings", "Configuration as HCL text. May be given several times."),
+  flag("config-dir", "strings", "Directory of .json and .hcl configuration files, which are loaded in alphabetical order. Can be specified multiple times."),
+  flag("config-file", "strings", "Path to a .json or .hcl configuration file. Can be specified multiple times."),
+  flag("config-format", "string", "Parses all configuration files as 'json' or 'hcl', regardless of their extension."),
+  flag("dev", "bool", "Starts a development server that keeps all state in memory."),
+  flag("hcl", "strings", "HCL configuration fragment. Can be specified multiple times."),
 ];
 
 function flag(name: string, kind: AgentFlagKind, help: string): AgentFlag {
   return { name, kind, key: "", help };
 }
 
-/** The flags of `consul agent` 1.8.7, all of them. */
-export const AGENT_FLAGS: readonly AgentFlag[] = [...SOURCES, ...flagsOf(SETTINGS.filter(({ own = false }) => !own))].sort((a, b) =>
+/** All flags of `consul agent` 1.8.7. */
+export const AGENT_FLAGS: readonly AgentFlag[] = [...SOURCES, ...buildFlags(SETTINGS.filter(({ own = false }) => !own))].sort((a, b) =>
   a.name < b.name ? -1 : 1,
 );
 
-/** Flags of our own. */
-export const OWN_FLAGS: readonly AgentFlag[] = flagsOf(SETTINGS.filter(({ own = false }) => own));
+/** Flags that are specific to Kvorum. */
+export const KVORUM_AGENT_FLAGS: readonly AgentFlag[] = buildFlags(SETTINGS.filter(({ own = false }) => own));
 
-function flagsOf(settings: readonly SettingEntry[]): readonly AgentFlag[] {
+function buildFlags(settings: readonly SettingEntry[]): readonly AgentFlag[] {
   return settings.flatMap(({ flag: name, key, about, kind }) => {
     if (name === undefined) return [];
     const how = flagKind(kind);
-    return [{ name, kind: how, key, help: how === "strings" || how === "pairs" ? `${about} May be given several times.` : about }];
+    return [{ name, kind: how, key, help: how === "strings" || how === "pairs" ? `${about} Can be specified multiple times.` : about }];
   });
 }
 
-function flagKind({ kind }: Kind): AgentFlagKind {
+function flagKind({ kind }: SettingKind): AgentFlagKind {
   if (kind === "list") return "strings";
   if (kind === "map") return "pairs";
   return kind === "string" || kind === "bool" ? kind : "int";
 }
 
-/** What the flags of one command line said: strings, numbers, switches and, for repeated ones, lists. */
+/** Parsed command-line flags: strings, numbers, booleans, and lists for repeated flags. */
 export type FlagValues = ReadonlyMap<string, string | number | boolean | readonly string[]>;
 
-/** The flags of `agent` as a source of settings. Throws `ConfigError` for a `-node-meta` that is no pair. */
-export function settingsOfFlags(values: FlagValues): Definition {
-  const given: [string, Setting][] = [];
-  for (const { name, key, kind } of [...AGENT_FLAGS, ...OWN_FLAGS]) {
+/**
+ * Converts `agent` flags to a configuration source. Throws `ConfigError` if `-node-meta` is not a
+ * key-value pair.
+ */
+export function flagsToSettings(values: FlagValues): Definition {
+  const entries: [string, Setting][] = [];
+  for (const { name, key, kind } of [...AGENT_FLAGS, ...KVORUM_AGENT_FLAGS]) {
     const value = values.get(name);
     if (value === undefined || key === "") continue;
-    given.push([key, kind === "pairs" ? pairs(value) : value]);
+    entries.push([key, kind === "pairs" ? parsePairs(value) : value]);
   }
-  return settingsTree(given);
+  return buildSettingsTree(entries);
 }
 
-function pairs(value: string | number | boolean | readonly string[]): Setting {
+function parsePairs(value: string | number | boolean | readonly string[]): Setting {
   if (typeof value !== "object") throw new ConfigError(`-node-meta takes key:value, not "${String(value)}"`);
   return Object.fromEntries(
     value.map((text) => {

@@ -1,4 +1,4 @@
-/** Flags of an interface, as the system has them. */
+/** Network interface flags, as reported by the operating system. */
 export interface InterfaceFlags {
   readonly up: boolean;
   readonly broadcast: boolean;
@@ -9,18 +9,23 @@ export interface InterfaceFlags {
 /** One address of one network interface of this machine. */
 export interface NetInterface {
   readonly name: string;
-  /** An IP, without zone and prefix length. */
+  /** The IP address, without a zone or prefix length. */
   readonly address: string;
   readonly family: 4 | 6;
   readonly prefixLength: number;
   readonly loopback: boolean;
-  /** Whether the default route goes out here. */
+  /** Whether the default route uses this interface. */
   readonly defaultRoute: boolean;
-  /** Not known on every system: then it is up, and broadcast and multicast unless it is the loopback. */
+  /**
+   * Not available on every platform. If absent, the interface is assumed to be up and, unless it is
+   * the loopback, to support broadcast and multicast.
+   */
   readonly flags?: InterfaceFlags;
-  /** Up, but nothing is plugged in. */
+  /** The interface is up but has no link. */
   readonly noCarrier?: boolean;
 }
 
-/** Lists the addresses of this machine, interfaces in the system's order: the system's answer in the world, a list in tests. */
+/**
+ * Lists this machine's addresses in the system's interface order. Tests substitute a fixed list.
+ */
 export type ListInterfaces = () => readonly NetInterface[];

@@ -1,4 +1,9 @@
-/** A configuration file: the largest real ones, with thousands of services, are some megabytes. */
-export const maxConfigFileBytes = 64 * 1024 * 1024;
-/** Addresses that are listed when several could be meant: a host of containers may have hundreds. */
+/**
+ * Maximum size of a configuration file. The largest real files, with thousands of services, are a
+ * few megabytes.
+ */
+export const MAX_CONFIG_FILE_BYTES = 64 * 1024 * 1024;
+/**
+ * Maximum number of candidate addresses to list in an error. A container host may have hundreds.
+ */
 export const ADDRESSES_SHOWN_MAX = 10;

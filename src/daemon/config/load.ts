@@ -5,20 +5,23 @@ import { JsonSyntaxError, parseJsonFile } from "../../lib/util/json-parse.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
 import { buildConfig, type Host } from "./build.ts";
 import { ConfigError, decodeConfig } from "./decode.ts";
-import { type FlagValues, settingsOfFlags } from "./flags.ts";
-import { maxConfigFileBytes } from "./limits.ts";
+import { type FlagValues, flagsToSettings } from "./flags.ts";
+import { MAX_CONFIG_FILE_BYTES } from "./limits.ts";
 import type { Source } from "./merge.ts";
-import { Reader } from "./reader.ts";
+import { ConfigReader } from "./reader.ts";
 import type { RuntimeConfig } from "./runtime.ts";
 import type { Definition } from "./settings.ts";
 
-/** Where configuration files are read from. */
+/** File system access for loading configuration. */
 export interface ConfigFiles {
-  /** What stands at this path. Rejects with the system's error when it cannot be looked at. */
+  /**
+   * Returns the type of the entry at `path`. Rejects with the system error if it cannot be
+   * inspected.
+   */
   kind(path: string): Promise<"file" | "folder" | "none">;
-  /** Rejects with the system's error. */
+  /** Reads a file. Rejects with the system error on failure. */
   read(path: string): Promise<Buffer>;
-  /** Names in a folder, any order. */
+  /** Lists the names in a directory, in no particular order. */
   list(path: string): Promise<readonly string[]>;
 }
 
@@ -26,46 +29,48 @@ export interface LoadRequest {
   readonly flags: FlagValues;
   readonly files: ConfigFiles;
   readonly host: Host;
-  readonly override?: Override | undefined;
+  readonly override?: ConfigOverride | undefined;
 }
 
-/** What the process itself decides, whatever files and flags say. */
-export interface Override {
-  /** Top-level keys that are passed over wherever they stand. */
+/** Adjustments that the process applies on top of files and flags. */
+export interface ConfigOverride {
+  /** Top-level keys to ignore in all sources. */
   readonly drop: readonly string[];
-  /** Counts where files and flags say nothing. */
+  /** Defaults, which files and flags can override. */
   readonly defaults: Definition;
-  /** Counts more than files and flags. */
+  /** Settings that take precedence over files and flags. */
   readonly settings: Definition;
 }
 
 /**
- * Reads all sources and merges them: defaults, those of -dev, files and folders in the order given (a folder's files by
- * name), flags, -hcl pieces. Rejects with `ConfigError` that names file and key.
+ * Loads and merges all sources in this order: defaults, `-dev` defaults, files and directories as
+ * specified (a directory's files by name), flags, and `-hcl` fragments. Rejects with a
+ * `ConfigError` that names the file and key.
  */
 export async function loadConfig({ flags, files, host, override }: LoadRequest): Promise<RuntimeConfig> {
-  const format = formatOf(flags.get("config-format"));
+  const format = parseFormat(flags.get("config-format"));
   const read: Source[] = [];
   const skipped: string[] = [];
-  for (const path of texts(flags.get("config-file"))) read.push(...(await readPath(path, { files, format, skipped })));
-  const hcl = texts(flags.get("hcl")).map((text, at) => parseSource(`flags-${at}.hcl`, text, "hcl"));
-  const fromFlags = settingsOfFlags(flags);
+  for (const path of toStringList(flags.get("config-file"))) read.push(...(await readPath(path, { files, format, skipped })));
+  const hcl = toStringList(flags.get("hcl")).map((text, at) => parseSource(`flags-${at}.hcl`, text, "hcl"));
+  const fromFlags = flagsToSettings(flags);
   const settings = listsFirst(fromFlags, [...read.map((source) => source.settings), fromFlags, ...hcl.map((source) => source.settings)]);
-  const config = buildConfig({ settings: overridden(settings, override), devMode: flags.get("dev") === true, host });
+  const config = buildConfig({ settings: applyOverride(settings, override), devMode: flags.get("dev") === true, host });
   if (config.dataDir !== "" && (await files.kind(config.dataDir)) === "file")
     throw new ConfigError(`data_dir ${JSON.stringify(config.dataDir)} is not a directory`);
   return skipped.length === 0 ? config : Object.freeze({ ...config, warnings: Object.freeze([...skipped, ...config.warnings]) });
 }
 
 /**
- * What files and folders say of services and checks, and of nothing else. A file may also be the body of a registration by the API: one service, without
- * a `service` around it. Rejects with `ConfigError` that names file and key.
+ * Loads only the service and check definitions from files and directories. A file may also hold the
+ * body of an API registration request: one service without an enclosing `service` key. Rejects with
+ * a `ConfigError` that names the file and key.
  */
 export async function loadDefinitions(paths: readonly string[], files: ConfigFiles): Promise<Pick<RuntimeConfig, "services" | "checks" | "warnings">> {
   const read: Source[] = [];
   const skipped: string[] = [];
   for (const path of paths) read.push(...(await readPath(path, { files, format: undefined, skipped, bodies: true })));
-  const each = read.map(({ settings }) => new Reader(settings));
+  const each = read.map(({ settings }) => new ConfigReader(settings));
   return {
     warnings: skipped,
     services: each.flatMap((from) => [...from.trees("services"), ...from.trees("service")]),
@@ -73,14 +78,17 @@ export async function loadDefinitions(paths: readonly string[], files: ConfigFil
   };
 }
 
-function overridden(sources: readonly Definition[], override: Override | undefined): readonly Definition[] {
+function applyOverride(sources: readonly Definition[], override: ConfigOverride | undefined): readonly Definition[] {
   if (override === undefined) return sources;
   const { drop, defaults, settings } = override;
   const kept = sources.map((source) => Object.fromEntries(Object.entries(source).filter(([key]) => !drop.includes(key))));
   return [defaults, ...kept, settings];
 }
 
-/** Single values of flags win over files, but lists of flags stand before those of files: so Consul merges them. */
+/**
+ * Orders the sources as Consul does: scalar flags override files, but list items from flags come
+ * before those from files.
+ */
 function listsFirst(flags: Definition, inOrder: readonly Definition[]): readonly Definition[] {
   const lists: Record<string, Definition[string]> = {};
   const rest: Record<string, Definition[string]> = {};
@@ -90,36 +98,36 @@ function listsFirst(flags: Definition, inOrder: readonly Definition[]): readonly
 
 type Format = "json" | "hcl";
 
-interface Reading {
+interface ReadOptions {
   readonly files: ConfigFiles;
   readonly format: Format | undefined;
   readonly skipped: string[];
-  /** A file may be a service by itself. */
+  /** Allows a file to hold a bare service definition. */
   readonly bodies?: boolean;
 }
 
-async function readPath(path: string, reading: Reading): Promise<readonly Source[]> {
-  const { files } = reading;
+async function readPath(path: string, options: ReadOptions): Promise<readonly Source[]> {
+  const { files } = options;
   const kind = await files.kind(path);
   if (kind === "none") throw new ConfigError(`config: Open failed on ${path}. open ${path}: no such file or directory`);
-  if (kind === "file") return readFile(path, reading, true);
+  if (kind === "file") return readFile(path, options, true);
   const found: Source[] = [];
   for (const name of [...(await files.list(path))].sort()) {
     const inner = `${path.replace(/\/+$/, "")}/${name}`.replace(/^(\.\/+)+/, "");
-    if ((await files.kind(inner)) === "file") found.push(...(await readFile(inner, reading, false)));
+    if ((await files.kind(inner)) === "file") found.push(...(await readFile(inner, options, false)));
   }
   return found;
 }
 
 /** `isNamed` means that the user named the file itself, rather than its directory. */
-async function readFile(path: string, { files, format, skipped, bodies = false }: Reading, isNamed: boolean): Promise<readonly Source[]> {
-  const chosen = format ?? endingOf(isNamed ? path.toLowerCase() : path);
+async function readFile(path: string, { files, format, skipped, bodies = false }: ReadOptions, isNamed: boolean): Promise<readonly Source[]> {
+  const chosen = format ?? formatFromExtension(isNamed ? path.toLowerCase() : path);
   if (chosen === undefined && !(isNamed && bodies)) {
     skipped.push(`skipping file ${path}, extension must be .hcl or .json, or config format must be set`);
     return [];
   }
   const content = await files.read(path);
-  if (content.length > maxConfigFileBytes) throw new ConfigError(`config: ${path} is larger than ${maxConfigFileBytes} bytes`);
+  if (content.length > MAX_CONFIG_FILE_BYTES) throw new ConfigError(`config: ${path} is larger than ${MAX_CONFIG_FILE_BYTES} bytes`);
   const parse = (text: string): Source => parseSource(path, text, chosen ?? (/^\s*\{/.test(text) ? "json" : "hcl"), bodies);
   try {
     return [parse(decodeText(content, path))];
@@ -133,21 +141,24 @@ async function readFile(path: string, { files, format, skipped, bodies = false }
   }
 }
 
-/** One source of settings, checked. Throws `ConfigError` that names it. */
+/** Parses and validates one configuration source. Throws a `ConfigError` that names the source. */
 export function parseSource(name: string, text: string, format: Format, bodies = false): Source {
   try {
-    const given = format === "hcl" ? parseHcl(text) : parseJsonSettings(text);
-    // Whoever gets the body looks into it.
-    return { name, settings: bodies && isBody(given) ? { service: given as Definition } : decodeConfig(given, format) };
+    const raw = format === "hcl" ? parseHcl(text) : parseJsonSettings(text);
+    // A bare service definition is validated later, by its consumer.
+    return { name, settings: bodies && isBareService(raw) ? { service: raw as Definition } : decodeConfig(raw, format) };
   } catch (error) {
     if (error instanceof ConfigError || error instanceof HclError) throw new ConfigError(`failed to parse ${name}: ${error.message}`, { cause: error });
     throw error;
   }
 }
 
-/** No setting is called so, and every service has it. */
-function isBody(given: JsonValue): boolean {
-  return isJsonObject(given) && Object.keys(given).some((key) => key.toLowerCase() === "name");
+/**
+ * Detects a bare service definition by its `name` key, which every service has and no top-level
+ * setting uses.
+ */
+function isBareService(raw: JsonValue): boolean {
+  return isJsonObject(raw) && Object.keys(raw).some((key) => key.toLowerCase() === "name");
 }
 
 function parseJsonSettings(text: string): JsonValue {
@@ -162,18 +173,18 @@ function parseJsonSettings(text: string): JsonValue {
   }
 }
 
-function endingOf(path: string): Format | undefined {
+function formatFromExtension(path: string): Format | undefined {
   if (path.endsWith(".json")) return "json";
   return path.endsWith(".hcl") ? "hcl" : undefined;
 }
 
-function formatOf(value: ReturnType<FlagValues["get"]>): Format | undefined {
+function parseFormat(value: ReturnType<FlagValues["get"]>): Format | undefined {
   if (value === undefined || value === "") return undefined;
   if (value === "json" || value === "hcl") return value;
   throw new ConfigError("config: -config-format must be either 'hcl' or 'json'");
 }
 
-function texts(value: ReturnType<FlagValues["get"]>): readonly string[] {
+function toStringList(value: ReturnType<FlagValues["get"]>): readonly string[] {
   if (typeof value === "string") return [value];
   return typeof value === "object" ? value : [];
 }

@@ -1,17 +1,20 @@
 import { type Definition, isList, isTree, type Setting } from "./settings.ts";
 
-/** Where settings come from: a name for errors, and the checked tree. */
+/** A configuration source: its name for error messages, and its validated settings. */
 export interface Source {
   readonly name: string;
   readonly settings: Definition;
 }
 
-/** Definitions that replace each other as a whole: merging half of one check into another would make a third. */
-const WHOLE: ReadonlySet<string> = new Set(["check", "service", "ca_config", "soa"]);
+/**
+ * Keys whose values are replaced instead of merged. Merging two checks would produce a third that
+ * neither source defined.
+ */
+const REPLACED_KEYS: ReadonlySet<string> = new Set(["check", "service", "ca_config", "soa"]);
 
 /**
- * Later sources win over earlier ones: single values replace, objects merge key by key, lists grow in order. This is how
- * Consul merges its files.
+ * Merges sources as Consul does. Later scalars replace earlier ones, objects are merged by key, and
+ * lists are concatenated.
  */
 export function mergeSettings(sources: readonly Definition[]): Definition {
   return sources.reduce<Definition>((merged, next) => mergeTwo(merged, next), {});
@@ -19,7 +22,7 @@ export function mergeSettings(sources: readonly Definition[]): Definition {
 
 function mergeTwo(before: Definition, after: Definition): Definition {
   const out = new Map<string, Setting>(Object.entries(before));
-  for (const [key, value] of Object.entries(after)) out.set(key, WHOLE.has(key) ? value : mergeSetting(out.get(key), value));
+  for (const [key, value] of Object.entries(after)) out.set(key, REPLACED_KEYS.has(key) ? value : mergeSetting(out.get(key), value));
   return Object.fromEntries(out);
 }
 

@@ -1,56 +1,59 @@
 import { DurationError, durationToMs, parseDuration } from "../../lib/util/duration.ts";
-import { type Definition, isList, isTree, type Setting, settingAt } from "./settings.ts";
+import { type Definition, isList, isTree, type Setting, getSetting } from "./settings.ts";
 
-/** Reads typed values out of checked settings by their dotted keys, and gathers what is wrong with them. */
-export class Reader {
+/** Reads typed values from validated settings by dotted key, and collects errors and warnings. */
+export class ConfigReader {
   readonly settings: Definition;
-  /** What is wrong, in Consul's words, key first. */
+  /** Validation errors in Consul's wording, each starting with the key. */
   readonly errors: string[] = [];
-  /** What is taken, and perhaps not meant. */
+  /** Warnings about values that are accepted but may be unintended. */
   readonly warnings: string[] = [];
-  /** Durations that have been told of. */
-  readonly #wrong = new Set<string>();
+  /** Keys whose invalid duration has already been reported. */
+  readonly #reportedKeys = new Set<string>();
 
   constructor(settings: Definition) {
     this.settings = settings;
   }
 
-  /** Says it once. */
+  /** Adds a warning unless it is a duplicate. */
   warn(text: string): void {
     if (!this.warnings.includes(text)) this.warnings.push(text);
   }
 
   has(key: string): boolean {
-    return settingAt(this.settings, key) !== undefined;
+    return getSetting(this.settings, key) !== undefined;
   }
 
-  string(key: string, otherwise = ""): string {
-    const value = settingAt(this.settings, key);
-    return typeof value === "string" ? value : otherwise;
+  string(key: string, fallback = ""): string {
+    const value = getSetting(this.settings, key);
+    return typeof value === "string" ? value : fallback;
   }
 
-  bool(key: string, otherwise = false): boolean {
-    const value = settingAt(this.settings, key);
-    return typeof value === "boolean" ? value : otherwise;
+  bool(key: string, fallback = false): boolean {
+    const value = getSetting(this.settings, key);
+    return typeof value === "boolean" ? value : fallback;
   }
 
-  number(key: string, otherwise: number): number {
-    const value = settingAt(this.settings, key);
-    return typeof value === "number" ? value : otherwise;
+  number(key: string, fallback: number): number {
+    const value = getSetting(this.settings, key);
+    return typeof value === "number" ? value : fallback;
   }
 
-  /** A Go duration in milliseconds; a text that is none counts as 0 and is an error, once. */
-  duration(key: string, otherwiseMs: number): number {
-    const text = settingAt(this.settings, key);
-    if (typeof text !== "string") return otherwiseMs;
-    if (this.#wrong.has(key)) return 0;
+  /** Reads a Go duration in milliseconds. An invalid value returns 0 and is reported once. */
+  duration(key: string, fallbackMs: number): number {
+    const text = getSetting(this.settings, key);
+    if (typeof text !== "string") return fallbackMs;
+    if (this.#reportedKeys.has(key)) return 0;
     const errors = this.errors.length;
     const ms = this.durationText(key, text);
-    if (this.errors.length > errors) this.#wrong.add(key);
+    if (this.errors.length > errors) this.#reportedKeys.add(key);
     return ms;
   }
 
-  /** The same of a text that stands at a place without a dotted key. */
+  /**
+   * Like `duration`, but for a value that has no dotted key. `key` is used only in the error
+   * message.
+   */
   durationText(key: string, text: string): number {
     try {
       return durationToMs(parseDuration(text));
@@ -62,18 +65,18 @@ export class Reader {
   }
 
   strings(key: string): readonly string[] {
-    const value = settingAt(this.settings, key);
+    const value = getSetting(this.settings, key);
     return isList(value) ? value.filter((item) => typeof item === "string") : [];
   }
 
   stringMap(key: string): Readonly<Record<string, string>> {
-    const value = settingAt(this.settings, key);
+    const value = getSetting(this.settings, key);
     if (!isTree(value)) return {};
     return Object.fromEntries(Object.entries(value).filter((pair): pair is [string, string] => typeof pair[1] === "string"));
   }
 
   trees(key: string): readonly Definition[] {
-    const value: Setting | undefined = settingAt(this.settings, key);
+    const value: Setting | undefined = getSetting(this.settings, key);
     if (isTree(value)) return [value];
     return isList(value) ? value.filter(isTree) : [];
   }

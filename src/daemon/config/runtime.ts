@@ -7,14 +7,14 @@ import type { DnsConfig } from "./dns.ts";
 import type { ListenAddress } from "./ip.ts";
 import type { Definition } from "./settings.ts";
 import type { AUTOPILOT, JOIN, RAFT } from "./table/cluster.ts";
-import type { ValuesOf } from "./table/entry.ts";
+import type { SettingValues } from "./table/entry.ts";
 import type { COORDINATES, LAN_TIMING } from "./table/gossip.ts";
 import type { HTTP, LIMITS, UI, UNIX_SOCKETS } from "./table/http.ts";
 import type { LOG, TELEMETRY } from "./table/log.ts";
 import type { GENERAL } from "./table/node.ts";
 import type { TlsSettings } from "./tls.ts";
 
-/** Ports; -1 is off. Consul configuration docs, `ports`. */
+/** The `ports` settings. -1 disables a port. */
 export interface Ports {
   readonly server: number;
   readonly http: number;
@@ -25,102 +25,119 @@ export interface Ports {
   readonly serfWan: number;
 }
 
-export type AutopilotSettings = ValuesOf<typeof AUTOPILOT>;
+export type AutopilotSettings = SettingValues<typeof AUTOPILOT>;
 
-/** `multiplier` scales every raft timeout. */
-export type RaftSettings = ValuesOf<typeof RAFT>;
+/** `multiplier` scales all Raft timeouts. */
+export type RaftSettings = SettingValues<typeof RAFT>;
 
-export type LimitSettings = ValuesOf<typeof LIMITS>;
+export type LimitSettings = SettingValues<typeof LIMITS>;
 
-export interface HttpSettings extends ValuesOf<typeof HTTP> {
+export interface HttpSettings extends SettingValues<typeof HTTP> {
   readonly listen: readonly ListenAddress[];
-  /** Where HTTPS is spoken; empty: nowhere. */
+  /** HTTPS listen addresses. Empty if HTTPS is disabled. */
   readonly secureListen: readonly ListenAddress[];
-  /** Owner, group and octal mode of unix sockets; empty: as they come. */
-  readonly unixSocket: ValuesOf<typeof UNIX_SOCKETS>;
+  /** Owner, group and octal mode of Unix sockets. An empty value keeps the system default. */
+  readonly unixSocket: SettingValues<typeof UNIX_SOCKETS>;
 }
 
-export interface LogSettings extends ValuesOf<typeof LOG> {
+export interface LogSettings extends SettingValues<typeof LOG> {
   readonly level: LogLevel;
 }
 
-export type TelemetrySettings = ValuesOf<typeof TELEMETRY>;
+export type TelemetrySettings = SettingValues<typeof TELEMETRY>;
 
-export type JoinSettings = ValuesOf<typeof JOIN>;
+export type JoinSettings = SettingValues<typeof JOIN>;
 
 /** One gossip pool of this agent. */
 export interface PoolSettings {
-  /** `ip:port` to listen on, UDP and TCP, and how others reach it. */
+  /** The `ip:port` to listen on over UDP and TCP, and the one advertised to other members. */
   readonly bind: ListenAddress;
   readonly advertise: ListenAddress;
-  /** Networks in CIDR form that members may come from; empty: all. */
+  /** CIDR blocks that members may connect from. An empty list allows all. */
   readonly allowedNetworks: readonly string[];
-  /** A failed member is forgotten after this. */
+  /** Time after which a failed member is removed. */
   readonly reconnectTimeoutMs: number;
-  /** `gossip_lan` or `gossip_wan`; `undefined` leaves a knob as it is. */
+  /** Overrides from `gossip_lan` or `gossip_wan`. `undefined` keeps the default. */
   readonly timing: { readonly [K in keyof typeof LAN_TIMING]: number | undefined };
 }
 
 export interface GossipSettings {
-  /** `undefined`: off (`ports.serf_lan` of -1); such an agent finds nobody by itself. */
+  /**
+   * `undefined` if `ports.serf_lan` is -1, in which case the agent cannot discover other members.
+   */
   readonly lan: PoolSettings | undefined;
   /** `undefined` on clients, and where `ports.serf_wan` is -1. */
   readonly wan: PoolSettings | undefined;
-  /** A key in base64; empty: none. What is in a keyring file counts more. */
+  /** The base64 gossip encryption key, or empty for none. A keyring file takes precedence. */
   readonly encrypt: string;
   readonly verifyIncoming: boolean;
   readonly verifyOutgoing: boolean;
-  /** Keys are kept in the data directory. */
+  /** Whether the keyring is persisted in the data directory. */
   readonly keyringFile: boolean;
-  /** How agents tell the servers where they are in the network. */
-  readonly coordinates: ValuesOf<typeof COORDINATES> & { readonly enabled: boolean };
+  /** Controls how agents report their network coordinates to the servers. */
+  readonly coordinates: SettingValues<typeof COORDINATES> & { readonly enabled: boolean };
 }
 
 /** `contentPath` begins and ends with a slash. */
-export type UiSettings = ValuesOf<typeof UI>;
+export type UiSettings = SettingValues<typeof UI>;
 
-/** How this agent meets Docker's Engine API. */
+/** Settings for using and serving the Docker Engine API. */
 export interface EngineSettings {
-  /** The engine that runs containers here, `unix://PATH` or `tcp://HOST:PORT`; `none`: no containers run here; empty: wherever there is one. */
+  /**
+   * Address of the local container engine: `unix://PATH` or `tcp://HOST:PORT`. `none` disables
+   * containers, and an empty string enables auto-detection.
+   */
   readonly host: string;
-  /** Where the API is served for the whole cluster, in the same form; empty: nowhere of its own. */
+  /**
+   * Address on which to serve the cluster-wide Engine API, in the same format. If empty, there is
+   * no dedicated listener.
+   */
   readonly api: string;
-  /** Whether tasks may run as plain processes here: those whose image is `process`. A dev agent does unless told otherwise. */
+  /**
+   * Whether tasks with the image `process` may run as plain processes on this node. Enabled by
+   * default in dev mode.
+   */
   readonly processes: boolean;
-  /** Containers kept ready, each with a network for a task. */
+  /** Number of pre-created sandbox containers, each with a network ready for a task. */
   readonly spareSandboxes: number;
-  /** Who brings connections from published ports to tasks. */
+  /** Selects whether the agent or the kernel forwards connections from published ports to tasks. */
   readonly publishPath: "auto" | "agent" | "kernel";
   /** CIDR blocks that may connect to the node ports of tasks, in addition to the cluster's nodes. */
   readonly taskPortAllowedCidrs: readonly string[];
 }
 
-/** The whole configuration of one agent, merged, checked and frozen. Every duration is in milliseconds. */
-export interface RuntimeConfig extends ValuesOf<typeof GENERAL> {
+/**
+ * The complete configuration of an agent, merged, validated and frozen. All durations are in
+ * milliseconds.
+ */
+export interface RuntimeConfig extends SettingValues<typeof GENERAL> {
   readonly devMode: boolean;
   readonly server: boolean;
   readonly datacenter: string;
   readonly primaryDatacenter: string;
   readonly nodeName: string;
-  /** UUID text; empty: the one in the data directory, or a new one. */
+  /** A UUID. If empty, the ID is loaded from the data directory or generated. */
   readonly nodeId: string;
-  /** Empty with -dev: everything is kept in memory. */
+  /** Empty in `-dev` mode, where all state is kept in memory. */
   readonly dataDir: string;
 
-  /** May elect itself with nobody else there. */
+  /** Allows the server to elect itself leader without any peers. */
   readonly bootstrap: boolean;
-  /** Number of servers to wait for before the first election; 0: none. Never 1 (that is `bootstrap`). */
+  /**
+   * Number of servers to wait for before the first election, or 0 to disable. A configured value of
+   * 1 sets `bootstrap` instead.
+   */
   readonly bootstrapExpect: number;
 
-  /** An IP; `0.0.0.0` and `::` are possible. */
+  /** An IP address, which may be `0.0.0.0` or `::`. */
   readonly bindAddr: string;
-  /** The IP that others reach this agent by; never `0.0.0.0`. */
+  /** The IP address that other members use to reach this agent. Never `0.0.0.0`. */
   readonly advertiseAddr: string;
   readonly advertiseAddrWan: string;
-  /** IPs for client access. */
+  /** IP addresses to listen on for client requests. */
   readonly clientAddrs: readonly string[];
   readonly ports: Ports;
-  /** `ip:port` of the server RPC listener and how other servers reach it. */
+  /** The `ip:port` of the server RPC listener, and the one advertised to other servers. */
   readonly rpcBind: ListenAddress;
   readonly rpcAdvertise: ListenAddress;
   readonly taggedAddresses: Readonly<Record<string, string>>;
@@ -134,7 +151,7 @@ export interface RuntimeConfig extends ValuesOf<typeof GENERAL> {
   readonly autoConfig: AutoConfig;
   readonly dns: DnsConfig;
   readonly log: LogSettings;
-  /** Files that tell who changed what. */
+  /** Audit log files. */
   readonly audit: readonly AuditSink[];
   readonly telemetry: TelemetrySettings;
   readonly join: JoinSettings;
@@ -146,13 +163,19 @@ export interface RuntimeConfig extends ValuesOf<typeof GENERAL> {
   readonly leaveOnTerminate: boolean;
   readonly skipLeaveOnInterrupt: boolean;
 
-  /** Services and checks from the configuration, as written: the agent registers them. */
+  /** Raw service and check definitions from the configuration, which the agent registers. */
   readonly services: readonly Definition[];
   readonly checks: readonly Definition[];
-  /** Watches with their handlers, as written: the agent runs them. */
+  /** Raw watch definitions, including their handlers, which the agent runs. */
   readonly watches: readonly Definition[];
-  /** What to tell the operator at the start, in order: Consul's own remarks, then settings that have no effect yet. */
+  /**
+   * Warnings to log at startup: those that Consul also emits, then those about settings that have
+   * no effect.
+   */
   readonly warnings: readonly string[];
-  /** The merged settings by their configuration keys, for `agent/self` and for whatever has no field above yet. */
+  /**
+   * The merged settings by configuration key. Used by `agent/self` and for settings without a
+   * dedicated field.
+   */
   readonly merged: Definition;
 }

@@ -1,18 +1,19 @@
 import { ConfigError } from "./decode.ts";
 import { ipFamily, isAnyAddress } from "./ip.ts";
-import type { Reader } from "./reader.ts";
+import type { ConfigReader } from "./reader.ts";
 import { SETTINGS } from "./table/index.ts";
 
-/** What Consul 1.8.7 takes in `tls_cipher_suites`: asked of it one by one. */
+/** The `tls_cipher_suites` values that Consul 1.8.7 accepts, determined by testing each one. */
 const CIPHERS: ReadonlySet<string> = new Set(
   ["RSA", "ECDSA"].flatMap((by) =>
     words("AES_128_CBC_SHA AES_256_CBC_SHA AES_128_CBC_SHA256 AES_128_GCM_SHA256 AES_256_GCM_SHA384").map((how) => `TLS_ECDHE_${by}_WITH_${how}`),
   ),
 );
 
-/** Checks of single sections. Gathers faults in `from`. */
-export function checkSections(from: Reader): void {
-  for (const setting of SETTINGS) setting.read(from); // also of those that nothing has read yet
+/** Validates individual sections and collects errors in `from`. */
+export function checkSections(from: ConfigReader): void {
+  // Also validates settings that have not been read yet.
+  for (const setting of SETTINGS) setting.read(from);
   for (const [service, ttl] of Object.entries(from.stringMap("dns_config.service_ttl")))
     from.durationText(`dns_config.service_ttl[${JSON.stringify(service)}]`, ttl);
   for (const { key } of SETTINGS.filter((setting) => setting.key.endsWith("tls_cipher_suites"))) {
@@ -23,8 +24,11 @@ export function checkSections(from: Reader): void {
   }
 }
 
-/** What must hold between settings. Throws `ConfigError` with Consul's words for the first fault. */
-export function checkCombinations(from: Reader, datacenter: string): void {
+/**
+ * Validates constraints between settings. Throws `ConfigError` with Consul's message for the first
+ * violation.
+ */
+export function checkCombinations(from: ConfigReader, datacenter: string): void {
   for (const recursor of from.strings("recursors")) {
     if (ipFamily(recursor) !== undefined && isAnyAddress(recursor)) throw new ConfigError("DNS recursor address cannot be 0.0.0.0, :: or [::]");
   }
@@ -45,14 +49,14 @@ export function checkCombinations(from: Reader, datacenter: string): void {
   checkConnect(from);
 }
 
-function checkGateways(from: Reader, datacenter: string): void {
+function checkGateways(from: ConfigReader, datacenter: string): void {
   if (from.strings("primary_gateways").length === 0) return;
   if (!from.bool("server")) throw new ConfigError("'primary_gateways' requires 'server = true'");
   if (from.string("primary_datacenter", datacenter).toLowerCase() === datacenter)
     throw new ConfigError("'primary_gateways' should only be configured in a secondary datacenter");
 }
 
-function checkConnect(from: Reader): void {
+function checkConnect(from: ConfigReader): void {
   const provider = from.string("connect.ca_provider");
   if (!["", "consul", "vault", "aws-pca"].includes(provider)) throw new ConfigError(`${provider} is not a valid CA provider`);
   if (from.bool("connect.enable_mesh_gateway_wan_federation") && !from.bool("connect.enabled"))

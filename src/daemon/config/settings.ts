@@ -1,4 +1,4 @@
-/** A tree as it stood in a configuration file. */
+/** A raw value from a configuration file. */
 export type Setting = string | number | boolean | readonly Setting[] | Definition;
 export interface Definition {
   readonly [key: string]: Setting;
@@ -12,8 +12,8 @@ export function isTree(value: Setting | undefined): value is Definition {
   return typeof value === "object" && !Array.isArray(value);
 }
 
-/** The value at a dotted key such as `ports.http`; `undefined` when there is none. */
-export function settingAt(settings: Definition, path: string): Setting | undefined {
+/** Returns the value at a dotted key such as `ports.http`, or `undefined` if it is not set. */
+export function getSetting(settings: Definition, path: string): Setting | undefined {
   let here: Setting | undefined = settings;
   for (const part of path.split(".")) {
     if (!isTree(here)) return undefined;
@@ -22,8 +22,8 @@ export function settingAt(settings: Definition, path: string): Setting | undefin
   return here;
 }
 
-/** A tree with these values at their dotted keys. */
-export function settingsTree(values: readonly (readonly [path: string, value: Setting])[]): Definition {
+/** Builds a nested settings object from dotted keys and their values. */
+export function buildSettingsTree(values: readonly (readonly [path: string, value: Setting])[]): Definition {
   const tree: Record<string, Setting> = {};
   const inner = new Map<string, [string, Setting][]>();
   for (const [path, value] of values) {
@@ -31,6 +31,6 @@ export function settingsTree(values: readonly (readonly [path: string, value: Se
     if (dot < 0) tree[path] = value;
     else inner.set(path.slice(0, dot), [...(inner.get(path.slice(0, dot)) ?? []), [path.slice(dot + 1), value]]);
   }
-  for (const [name, section] of inner) tree[name] = settingsTree(section);
+  for (const [name, section] of inner) tree[name] = buildSettingsTree(section);
   return tree;
 }

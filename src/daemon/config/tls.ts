@@ -1,5 +1,5 @@
-import type { Reader } from "./reader.ts";
-import { type ValuesOf, valuesOf } from "./table/entry.ts";
+import type { ConfigReader } from "./reader.ts";
+import { type SettingValues, readSettings } from "./table/entry.ts";
 import { TLS } from "./table/tls.ts";
 
 type TlsVersion = "TLSv1" | "TLSv1.1" | "TLSv1.2" | "TLSv1.3";
@@ -20,7 +20,7 @@ export interface InterfaceTls {
  * The agent's TLS settings. The inherited `InterfaceTls` fields are those of internal RPC, which
  * checks also use with `enable_agent_tls_for_checks`. The HTTPS listener uses only `https`.
  */
-export interface TlsSettings extends ValuesOf<typeof TLS>, InterfaceTls {
+export interface TlsSettings extends SettingValues<typeof TLS>, InterfaceTls {
   readonly https: InterfaceTls;
   /** The minimum version before any interface overrides it. */
   readonly defaultMinVersion: TlsVersion;
@@ -38,8 +38,8 @@ const VERSIONS = new Map<string, TlsVersion>([
  * Resolves the settings of each interface: `tls.<interface>` overrides the top-level keys, of which
  * `tls.defaults` is an alias. Records invalid values in `from`.
  */
-export function tlsSettings(from: Reader): TlsSettings {
-  const values = valuesOf(from, TLS);
+export function tlsSettings(from: ConfigReader): TlsSettings {
+  const values = readSettings(from, TLS);
   const defaultMinVersion = readMinVersion(from, "tls_min_version") ?? "TLSv1.2";
   const rpc = resolveInterface(from, "internal_rpc", defaultMinVersion);
   if (values.givesCertificates && !rpc.verifyIncoming)
@@ -57,7 +57,7 @@ export function tlsSettings(from: Reader): TlsSettings {
   };
 }
 
-function resolveInterface(from: Reader, name: "https" | "internal_rpc", defaultMinVersion: TlsVersion): InterfaceTls {
+function resolveInterface(from: ConfigReader, name: "https" | "internal_rpc", defaultMinVersion: TlsVersion): InterfaceTls {
   const section = `tls.${name}.`;
   const inherit = (key: string): string => from.string(section + key, from.string(key));
   // The two CA keys are overridden together. Otherwise an inherited ca_file would hide the
@@ -82,7 +82,7 @@ function resolveInterface(from: Reader, name: "https" | "internal_rpc", defaultM
 }
 
 /** Accepts both `tls12` and `TLSv1_2`. Returns `undefined` if the key is unset or invalid. */
-function readMinVersion(from: Reader, key: string): TlsVersion | undefined {
+function readMinVersion(from: ConfigReader, key: string): TlsVersion | undefined {
   const raw = from.string(key).toLowerCase();
   if (raw === "") return undefined;
   const version = VERSIONS.get(raw.replace(/^tlsv1_/, "tls1"));
@@ -91,7 +91,10 @@ function readMinVersion(from: Reader, key: string): TlsVersion | undefined {
   return version;
 }
 
-/** `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256` is `ECDHE-RSA-AES128-GCM-SHA256` to OpenSSL; CBC goes without saying there. */
+/**
+ * Converts a Go cipher name to OpenSSL's, such as `TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256` to
+ * `ECDHE-RSA-AES128-GCM-SHA256`. OpenSSL names omit CBC.
+ */
 function openSslName(name: string): string {
   return name.replace(/^TLS_/, "").replace("_WITH_AES_", "-AES").replace("_CBC", "").replaceAll("_", "-");
 }

@@ -3,26 +3,31 @@ import type { Addresses } from "./addresses.ts";
 import { ConfigError } from "./decode.ts";
 import { checkDefinitions } from "./definition-rules.ts";
 import { keysWithEffect } from "./effects.ts";
-import type { Reader } from "./reader.ts";
+import type { ConfigReader } from "./reader.ts";
 import type { Ports, RuntimeConfig } from "./runtime.ts";
 import { checkCombinations, checkSections } from "./section-rules.ts";
 
 const DATACENTER = /^[a-z0-9_-]+$/;
 const NODE_NAME = /^[a-zA-Z0-9-]+$/;
 const UUID = /^[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}$/i;
-/** Node metadata. Consul docs, `node_meta`. */
-/** Files that an agent needs besides its clients' connections, as Consul reckons. */
+/**
+ * File descriptors that an agent needs in addition to client connections. Matches Consul's
+ * estimate.
+ */
 const SPARE_FILES = 20;
 const MAX_META_PAIRS = 64;
 const MAX_META_KEY_CHARS = 128;
 const MAX_META_VALUE_CHARS = 512;
 
-/** What must hold before the settings become a configuration. Throws `ConfigError` with Consul's words for the first fault. */
+/**
+ * Validates the merged settings. Throws `ConfigError` with Consul's message for the first fatal
+ * error.
+ */
 export function validate(
-  from: Reader,
-  facts: { readonly devMode: boolean; readonly datacenter: string; readonly nodeName: string; readonly contentPath: string },
+  from: ConfigReader,
+  resolved: { readonly devMode: boolean; readonly datacenter: string; readonly nodeName: string; readonly contentPath: string },
 ): void {
-  const { devMode, datacenter, nodeName, contentPath } = facts;
+  const { devMode, datacenter, nodeName, contentPath } = resolved;
   const primary = from.string("primary_datacenter", datacenter).toLowerCase();
   if (datacenter === "") throw new ConfigError("datacenter cannot be empty");
   if (!DATACENTER.test(datacenter)) throw new ConfigError(`datacenter cannot be ${JSON.stringify(datacenter)}. Please use only [a-z0-9-_]`);
@@ -55,12 +60,12 @@ export function validate(
 
 function checkKey(key: string): void {
   if (key === "") return;
-  const fault = base64Fault(key);
-  if (fault !== undefined) throw new ConfigError(`encrypt has invalid key: illegal base64 data at input byte ${fault}`);
+  const errorOffset = findBase64Error(key);
+  if (errorOffset !== undefined) throw new ConfigError(`encrypt has invalid key: illegal base64 data at input byte ${errorOffset}`);
   if (![16, 24, 32].includes(Buffer.from(key, "base64").length)) throw new ConfigError("encrypt has invalid key: it must be 16, 24 or 32 bytes in base64");
 }
 
-function checkUi(from: Reader): void {
+function checkUi(from: ConfigReader): void {
   if (from.bool("ui") && from.string("ui_dir") !== "") {
     throw new ConfigError(
       "Both the ui and ui-dir flags were specified, please provide only one.\n" +
@@ -69,7 +74,7 @@ function checkUi(from: Reader): void {
   }
 }
 
-function checkBootstrap(from: Reader, devMode: boolean): void {
+function checkBootstrap(from: ConfigReader, devMode: boolean): void {
   const expect = from.number("bootstrap_expect", 0);
   const server = from.bool("server");
   if (expect > 0 && devMode) throw new ConfigError("'bootstrap_expect > 0' not allowed in dev mode");
@@ -79,7 +84,7 @@ function checkBootstrap(from: Reader, devMode: boolean): void {
   if (expect > 1 && from.bool("bootstrap")) throw new ConfigError("'bootstrap_expect > 0' and 'bootstrap = true' are mutually exclusive");
 }
 
-function checkNumbers(from: Reader): void {
+function checkNumbers(from: ConfigReader): void {
   const multiplier = from.number("performance.raft_multiplier", 5);
   if (multiplier < 1 || multiplier > 10) throw new ConfigError(`performance.raft_multiplier cannot be ${multiplier}. Must be between 1 and 10`);
   for (const key of ["autopilot.max_trailing_logs", "dns_config.a_record_limit", "dns_config.udp_answer_limit"]) {
@@ -91,16 +96,16 @@ function checkNumbers(from: Reader): void {
   }
 }
 
-function checkNodeMeta(from: Reader): void {
+function checkNodeMeta(from: ConfigReader): void {
   const pairs = Object.entries(from.stringMap("node_meta"));
   if (pairs.length > MAX_META_PAIRS) throw new ConfigError(`node_meta invalid: Node metadata cannot contain more than ${MAX_META_PAIRS} key/value pairs`);
   for (const [key, value] of pairs) {
-    const why = metaFault(key, value);
+    const why = getNodeMetaError(key, value);
     if (why !== undefined) throw new ConfigError(`node_meta invalid: Couldn't load metadata pair ('${key}', '${value}'): ${why}`);
   }
 }
 
-function metaFault(key: string, value: string): string | undefined {
+function getNodeMetaError(key: string, value: string): string | undefined {
   if (key === "") return "Key cannot be blank";
   if (!NODE_META_KEY.test(key)) return "Key contains invalid characters";
   if (key.length > MAX_META_KEY_CHARS) return `Key is too long (limit: ${MAX_META_KEY_CHARS} characters)`;
@@ -110,8 +115,8 @@ function metaFault(key: string, value: string): string | undefined {
 
 const NODE_META_KEY = /^[a-zA-Z0-9_-]+$/;
 
-/** Two listeners on one address. Throws `ConfigError`, as Consul words it. */
-export function checkDistinct({
+/** Throws `ConfigError`, with Consul's message, if two listeners share an address. */
+export function checkDistinctAddresses({
   addresses,
   config,
 }: {
@@ -120,33 +125,35 @@ export function checkDistinct({
 }): void {
   const { httpListen, httpsListen, dnsListen } = addresses;
   const seen = new Map<string, string>();
-  const take = (address: string, use: string): void => {
+  const claim = (address: string, use: string): void => {
     const before = seen.get(address);
     if (before !== undefined) throw new ConfigError(`${use} address ${address.replace(/^unix:\/\//, "")} already configured for ${before}`);
     seen.set(address, use);
   };
-  for (const address of dnsListen) take(address, "DNS");
-  for (const address of httpListen) take(address, "HTTP");
-  for (const address of httpsListen) take(address, "HTTPS");
-  if (config.server) take(config.rpcAdvertise, "RPC Advertise");
-  if (config.gossip.lan !== undefined) take(config.gossip.lan.advertise, "Serf Advertise LAN");
-  if (config.gossip.wan !== undefined) take(config.gossip.wan.advertise, "Serf Advertise WAN");
+  for (const address of dnsListen) claim(address, "DNS");
+  for (const address of httpListen) claim(address, "HTTP");
+  for (const address of httpsListen) claim(address, "HTTPS");
+  if (config.server) claim(config.rpcAdvertise, "RPC Advertise");
+  if (config.gossip.lan !== undefined) claim(config.gossip.lan.advertise, "Serf Advertise LAN");
+  if (config.gossip.wan !== undefined) claim(config.gossip.wan.advertise, "Serf Advertise WAN");
 }
 
-/** A limit on connections that this process could never reach protects nobody. */
-export function checkOpenFiles(connections: number, most: number | undefined): void {
+/**
+ * Throws `ConfigError` if the open file limit is too low for the connection limit to be reached.
+ */
+export function checkOpenFiles(connections: number, limit: number | undefined): void {
   const needed = connections + SPARE_FILES;
-  if (most === undefined || needed <= most) return;
-  throw new ConfigError(`system allows a max of ${most} file descriptors, but limits.http_max_conns_per_client: ${connections} needs at least ${needed}`);
+  if (limit === undefined || needed <= limit) return;
+  throw new ConfigError(`system allows a max of ${limit} file descriptors, but limits.http_max_conns_per_client: ${connections} needs at least ${needed}`);
 }
 
-/** A server without a server port cannot be reached by the others. */
+/** Throws `ConfigError` if a server has its RPC port disabled. */
 export function checkServerPort(server: boolean, ports: Ports): void {
   if (server && ports.server < 0) throw new ConfigError("ports.server cannot be off on a server: other servers need it");
 }
 
-/** Consul's remarks at the start, word for word. */
-export function remarks(from: Reader, nodeName: string): readonly string[] {
+/** Returns the startup warnings that Consul also emits, with identical text. */
+export function getStartupWarnings(from: ConfigReader, nodeName: string): readonly string[] {
   const out: string[] = [];
   const expect = from.number("bootstrap_expect", 0);
   if (from.has("acl_datacenter")) out.push("The 'acl_datacenter' field is deprecated. Use the 'primary_datacenter' field instead.");
@@ -173,16 +180,19 @@ export function remarks(from: Reader, nodeName: string): readonly string[] {
   return out;
 }
 
-/** Where a text stops being base64, as Go counts it; `undefined` when it is sound. */
-function base64Fault(text: string): number | undefined {
-  const sound = /^[A-Za-z0-9+/]*/.exec(text)?.[0].length ?? 0;
-  const padding = text.slice(sound);
-  if (padding === "" || (/^={1,2}$/.test(padding) && text.length % 4 === 0)) return text.length % 4 === 0 ? undefined : sound - (sound % 4);
-  return sound;
+/**
+ * Returns the offset of the first invalid base64 byte, as Go reports it, or `undefined` if the text
+ * is valid.
+ */
+function findBase64Error(text: string): number | undefined {
+  const validLength = /^[A-Za-z0-9+/]*/.exec(text)?.[0].length ?? 0;
+  const padding = text.slice(validLength);
+  if (padding === "" || (/^={1,2}$/.test(padding) && text.length % 4 === 0)) return text.length % 4 === 0 ? undefined : validLength - (validLength % 4);
+  return validLength;
 }
 
 /** Reports the names in `http_config.response_headers` that would make every response invalid. */
-function checkResponseHeaders(from: Reader): void {
+function checkResponseHeaders(from: ConfigReader): void {
   const setting = "http_config.response_headers";
   for (const name of Object.keys(from.stringMap(setting))) {
     if (!/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/.test(name)) {

@@ -1,42 +1,45 @@
-import { type Clock, describeProcess, pause, realPlatform } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { type Clock, describeProcess, pause, createRealPlatform } from "../../lib/platform/index.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { thisHost } from "../config/index.ts";
 import { type AgentProcess, startAgentProcess } from "../lifecycle/index.ts";
 import { metricOptions, type RunningAgent } from "../roles/index.ts";
 import { Client } from "./client.ts";
-import { type LoadedConfig, loadConfig, loadedOf, readAgain, withFreePorts } from "./config.ts";
+import { type LoadedConfig, loadConfig, getLoadedConfig, loadWithPorts, loadWithFreePorts } from "./config.ts";
 import type { Agent, AgentOptions, ClientRequest } from "./types.ts";
 
-/** How often other free ports are tried when somebody took one meanwhile. */
-const PORT_TRIES = 5;
-/** How long the start of an agent that leads alone waits until it is in the catalog, and how often it looks. */
+/** Maximum number of start attempts when another process takes an auto-selected port first. */
+const MAX_PORT_ATTEMPTS = 5;
+/**
+ * How long a single-server agent waits at startup to appear in the catalog, and how often it polls.
+ */
 const CATALOG_WAIT_MS = 5_000;
-const CATALOG_LOOK_MS = 10;
+const CATALOG_POLL_INTERVAL_MS = 10;
 
 /**
- * Starts an agent inside this program. It takes no signals and prints nothing. Rejects with a `KvorumError` (`config`, `disk`, `corrupt`, or
- * `unavailable` for an address in use) and leaves nothing running then.
+ * Starts an agent in the current process. It installs no signal handlers and prints nothing. On
+ * failure, it cleans up and rejects with a `KvorumError` (`config`, `disk`, `corrupt`, or
+ * `unavailable` if an address is in use).
  */
 export async function startAgent({ config, log = () => undefined }: AgentOptions = {}): Promise<Agent> {
-  let loaded = loadedOf(config ?? (await loadConfig({ dev: true })));
+  let loaded = getLoadedConfig(config ?? (await loadConfig({ dev: true })));
   for (let tries = 1; ; tries += 1) {
     try {
       return await start(loaded, log);
     } catch (error) {
       const inUse = error instanceof KvorumError && error.code === "unavailable";
-      if (!inUse || tries === PORT_TRIES || Object.keys(loaded.free).length === 0) throw error;
-      loaded = await withFreePorts(loaded.request);
+      if (!inUse || tries === MAX_PORT_ATTEMPTS || Object.keys(loaded.free).length === 0) throw error;
+      loaded = await loadWithFreePorts(loaded.request);
     }
   }
 }
 
 async function start(loaded: LoadedConfig, log: (line: string) => void): Promise<Agent> {
   const { runtime } = loaded;
-  const scope = new Scope((name, error) => log(`${name}: ${messageOf(error)}`));
+  const scope = new Scope((name, error) => log(`${name}: ${getErrorMessage(error)}`));
   try {
-    const { signals: _, ...platform } = realPlatform(scope, {
+    const { signals: _, ...platform } = createRealPlatform(scope, {
       log: { level: runtime.log.level, json: runtime.log.json, write: (text) => log(text.trimEnd()) },
       metrics: metricOptions(runtime),
     });
@@ -44,7 +47,7 @@ async function start(loaded: LoadedConfig, log: (line: string) => void): Promise
     const running = scope.use(
       await startAgentProcess({
         platform,
-        readConfig: (override) => readAgain(loaded, override),
+        readConfig: (override) => loadWithPorts(loaded, override),
         dataDir: runtime.dataDir,
         dataKeyFile: runtime.dataKeyFile,
         engine: runtime.engine,
@@ -52,7 +55,7 @@ async function start(loaded: LoadedConfig, log: (line: string) => void): Promise
         environment: describeProcess(),
       }),
     );
-    if (runtime.server && (runtime.devMode || runtime.bootstrap)) await inCatalog(running.agent, platform.clock);
+    if (runtime.server && (runtime.devMode || runtime.bootstrap)) await waitForCatalogRegistration(running.agent, platform.clock);
     return new EmbeddedAgent(running, scope);
   } catch (error) {
     await scope[Symbol.asyncDispose]();
@@ -60,13 +63,16 @@ async function start(loaded: LoadedConfig, log: (line: string) => void): Promise
   }
 }
 
-/** Waits until the node is in the catalog with its health: before that it can have no sessions, and no locks. An agent that leads alone needs a moment for it. */
-async function inCatalog({ ownBackend, name }: RunningAgent, clock: Clock): Promise<void> {
+/**
+ * Waits until the node and its health check are in the catalog, which sessions and locks require.
+ * This takes a moment after a single server starts.
+ */
+async function waitForCatalogRegistration({ ownBackend, name }: RunningAgent, clock: Clock): Promise<void> {
   const options = { datacenter: "", token: "", consistency: "stale", maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
   for (const until = clock.now() + CATALOG_WAIT_MS; clock.now() < until; ) {
     const checks = await asPromise(() => ownBackend.call("Health.Node", { node: name, options })).catch(() => undefined);
     if (checks?.value.some(({ checkId }) => checkId === "serfHealth") === true) return;
-    await pause(clock, CATALOG_LOOK_MS);
+    await pause(clock, CATALOG_POLL_INTERVAL_MS);
   }
 }
 

@@ -1,12 +1,12 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { type ConfigFiles, diskFiles, type Override, type RuntimeConfig, loadConfig as readConfig, thisHost } from "../config/index.ts";
+import { type ConfigFiles, diskFiles, type ConfigOverride, type RuntimeConfig, loadConfig as readConfig, thisHost } from "../config/index.ts";
 import { freePorts } from "./free-ports.ts";
 import type { AgentConfig, ConfigRequest, Settings } from "./types.ts";
 
-/** A configuration in full, and what it was made of. */
+/** A complete configuration and the request that it was loaded from. */
 export interface LoadedConfig {
   readonly request: ConfigRequest;
-  /** Ports that were chosen because any would do. */
+  /** Ports that were selected automatically. */
   readonly free: Ports;
   readonly runtime: RuntimeConfig;
 }
@@ -15,45 +15,54 @@ type Ports = Readonly<Record<string, unknown>>;
 
 /** Ports that a development agent opens. */
 const DEV_PORTS = ["server", "http", "dns", "serf_lan", "serf_wan"];
-/** Stand for files in the order of sources, and name the source in messages. */
+/**
+ * Names of virtual files, which position these settings among the sources and identify them in
+ * error messages.
+ */
 const DEV_PORTS_FILE = "<free ports>.json";
 const DEFAULTS_FILE = "<defaults>.json";
 const SETTINGS_FILE = "<settings>.json";
 
 const loaded = new WeakMap<AgentConfig, LoadedConfig>();
 
-/** Reads a configuration and checks it. Rejects with a `KvorumError` of code `config` that names source and setting. */
+/**
+ * Loads and validates a configuration. Rejects with a `KvorumError` with code `config` that names
+ * the source and setting.
+ */
 export async function loadConfig(request: ConfigRequest = {}): Promise<AgentConfig> {
-  const all = await withFreePorts(request);
+  const all = await loadWithFreePorts(request);
   const { nodeName, datacenter, server, dataDir, warnings } = all.runtime;
   const config = Object.freeze({ nodeName, datacenter, server, dataDir, warnings });
   loaded.set(config, all);
   return config;
 }
 
-/** Throws `KvorumError` for an object that `loadConfig` did not make. */
-export function loadedOf(config: AgentConfig): LoadedConfig {
+/**
+ * Returns the full configuration behind `config`. Throws `KvorumError` if it did not come from
+ * `loadConfig`.
+ */
+export function getLoadedConfig(config: AgentConfig): LoadedConfig {
   const found = loaded.get(config);
   if (found === undefined) throw new KvorumError("config", "The configuration of startAgent must come from loadConfig");
   return found;
 }
 
-/** Chooses free ports and reads the configuration with them. */
-export async function withFreePorts(request: ConfigRequest): Promise<LoadedConfig> {
-  const asked = Object.entries(portsOf(request.settings)).flatMap(([name, port]) => (port === 0 ? [name] : []));
-  const names = [...new Set([...(request.dev === true ? DEV_PORTS : []), ...asked])];
+/** Selects free ports and loads the configuration with them. */
+export async function loadWithFreePorts(request: ConfigRequest): Promise<LoadedConfig> {
+  const requested = Object.entries(getPorts(request.settings)).flatMap(([name, port]) => (port === 0 ? [name] : []));
+  const names = [...new Set([...(request.dev === true ? DEV_PORTS : []), ...requested])];
   const numbers = await freePorts(names.length);
   const free = Object.fromEntries(names.map((name, at) => [name, numbers[at]]));
-  return { request, free, runtime: await readAgain({ request, free }) };
+  return { request, free, runtime: await loadWithPorts({ request, free }) };
 }
 
-/** Reads the configuration anew, with the free ports it had. */
-export function readAgain(
+/** Loads the configuration, reusing the ports that were already selected. */
+export function loadWithPorts(
   { request: { dev = false, files = [], settings = {} }, free }: Pick<LoadedConfig, "request" | "free">,
-  override?: Override,
+  override?: ConfigOverride,
 ): Promise<RuntimeConfig> {
-  const ports = Object.fromEntries(Object.entries(portsOf(settings)).map(([name, port]) => [name, port === 0 ? free[name] : port]));
-  const own = new Map<string, Settings>([
+  const ports = Object.fromEntries(Object.entries(getPorts(settings)).map(([name, port]) => [name, port === 0 ? free[name] : port]));
+  const virtualFiles = new Map<string, Settings>([
     // A library must not take over the host's Docker Engine unless it is configured to.
     [DEFAULTS_FILE, { engine: "none" }],
     [DEV_PORTS_FILE, { ports: Object.fromEntries(DEV_PORTS.map((name) => [name, free[name]])) }],
@@ -65,22 +74,22 @@ export function readAgain(
       ["dev", dev],
       ["config-file", sources],
     ]),
-    files: filesWith(own),
+    files: withVirtualFiles(virtualFiles),
     host: thisHost,
     override,
   });
 }
 
-function portsOf({ ports }: Settings = {}): Ports {
+function getPorts({ ports }: Settings = {}): Ports {
   return typeof ports === "object" && ports !== null ? { ...ports } : {};
 }
 
-/** The files of this machine, and some that exist here alone. */
-function filesWith(own: ReadonlyMap<string, Settings>): ConfigFiles {
+/** Overlays in-memory virtual files on the local file system. */
+function withVirtualFiles(virtualFiles: ReadonlyMap<string, Settings>): ConfigFiles {
   return {
-    kind: async (path) => (own.has(path) ? "file" : diskFiles.kind(path)),
+    kind: async (path) => (virtualFiles.has(path) ? "file" : diskFiles.kind(path)),
     read: async (path) => {
-      const settings = own.get(path);
+      const settings = virtualFiles.get(path);
       return settings === undefined ? diskFiles.read(path) : Buffer.from(JSON.stringify(settings));
     },
     list: diskFiles.list,

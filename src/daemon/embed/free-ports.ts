@@ -4,12 +4,16 @@ import { type AddressInfo, createServer } from "node:net";
 import { Scope } from "../../lib/util/scope.ts";
 
 const LOOPBACK = "127.0.0.1";
-/** A port that is free for TCP may be taken for UDP; then others are looked at, this often for each port wanted. */
+/** Attempts per requested port, because a port that is free for TCP may be in use for UDP. */
 const TRIES_PER_PORT = 20;
 
-/** Distinct ports of the loopback address that nobody uses for TCP or UDP. Somebody may take one before it is used. */
+/**
+ * Finds distinct loopback ports that are free for both TCP and UDP. Another process may take one
+ * before the caller binds it.
+ */
 export async function freePorts(count: number): Promise<readonly number[]> {
-  // All are held until the last one is found, or the system would offer the same port again.
+  // Keep all ports bound until the last one is found, or the system could return the same port
+  // twice.
   await using held = new Scope();
   const found: number[] = [];
   for (let tries = count * TRIES_PER_PORT; found.length < count && tries > 0; tries -= 1) {
@@ -34,6 +38,6 @@ async function holdUdp(held: Scope, port: number): Promise<boolean> {
     await once(socket, "listening");
     return true;
   } catch {
-    return false; // taken: another one will do
+    return false; // The port is in use; the caller tries another.
   }
 }

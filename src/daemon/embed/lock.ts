@@ -1,32 +1,44 @@
-import { type Client, type Holder, KeptSession, KvClient, Mutex, Semaphore } from "../../api/client/index.ts";
+import { type Client, type DistributedLock, RenewingSession, KvClient, Mutex, Semaphore } from "../../api/client/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 
 export interface LockOptions {
-  /** Ends the wait for the lock; the promise rejects with its reason then. */
+  /** Cancels the wait for the lock. The promise then rejects with the signal's reason. */
   readonly signal?: AbortSignal;
-  /** Stands in the key while the lock is held, for others to read: the address of a leader, say. Not with `limit`. */
+  /**
+   * Value stored in the key while the lock is held, such as the leader's address. Not supported
+   * with `limit`.
+   */
   readonly value?: string;
-  /** How many may hold the lock at a time; 1 when not given. With more, the key is the prefix of a semaphore. */
+  /**
+   * Maximum number of concurrent holders. Defaults to 1. With a higher limit, the key is the prefix
+   * of a semaphore.
+   */
   readonly limit?: number;
-  /** Name of the session, as `/v1/session/list` shows it. */
+  /** Session name, as listed by `/v1/session/list`. */
   readonly name?: string;
 }
 
-/** A lock that is held. Disposing gives it back. */
+/** A held lock. Disposing of it releases the lock. */
 export interface Lock extends AsyncDisposable {
   readonly key: string;
-  /** Aborted when the lock is lost: what it protects must stop. Not aborted when it is given back. */
+  /**
+   * Aborted if the lock is lost, at which point the protected work must stop. Not aborted on a
+   * normal release.
+   */
   readonly lost: AbortSignal;
 }
 
-/** Errors 500 in a row that holding a lock survives, a second apart: an election takes that long. */
+/**
+ * Number of consecutive 5xx errors, one second apart, to tolerate while holding a lock. This covers
+ * a leader election.
+ */
 const MONITOR_RETRIES = 3;
 
-/** Waits until the lock is held. */
-export async function takeLock(client: Client, key: string, { signal, value = "", limit = 1, name = `Lock of ${key}` }: LockOptions = {}): Promise<Lock> {
+/** Acquires the lock, waiting if necessary. */
+export async function acquireLock(client: Client, key: string, { signal, value = "", limit = 1, name = `Lock of ${key}` }: LockOptions = {}): Promise<Lock> {
   for (;;) {
     signal?.throwIfAborted();
-    const session = await KeptSession.create(client, { name, behavior: limit === 1 ? "release" : "delete" });
+    const session = await RenewingSession.create(client, { name, behavior: limit === 1 ? "release" : "delete" });
     try {
       const options = { kv: new KvClient(client), session, retries: MONITOR_RETRIES, value };
       const holder = limit === 1 ? new Mutex(key, options) : new Semaphore(key, limit, options);
@@ -38,24 +50,25 @@ export async function takeLock(client: Client, key: string, { signal, value = ""
         throw error;
       }
     }
-    await session[Symbol.asyncDispose](); // the wait was ended, or the session was lost: then with a new one
+    // The wait was canceled, or the session was lost and the loop creates a new one.
+    await session[Symbol.asyncDispose]();
   }
 }
 
 class HeldLock implements Lock {
   readonly key: string;
-  readonly #holder: Holder;
-  readonly #session: KeptSession;
+  readonly #holder: DistributedLock;
+  readonly #session: RenewingSession;
   readonly #lost = new AbortController();
-  readonly #over = new AbortController();
+  readonly #released = new AbortController();
   readonly #watching: Promise<void>;
 
-  constructor(key: string, holder: Holder, session: KeptSession) {
+  constructor(key: string, holder: DistributedLock, session: RenewingSession) {
     this.key = key;
     this.#holder = holder;
     this.#session = session;
-    this.#watching = holder.lost(AbortSignal.any([this.#over.signal, session.lost])).then(() => {
-      if (!this.#over.signal.aborted) this.#lost.abort(new KvorumError("conflict", `The lock of ${key} was lost`));
+    this.#watching = holder.lost(AbortSignal.any([this.#released.signal, session.lost])).then(() => {
+      if (!this.#released.signal.aborted) this.#lost.abort(new KvorumError("conflict", `The lock of ${key} was lost`));
     });
   }
 
@@ -64,13 +77,14 @@ class HeldLock implements Lock {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#over.abort();
+    this.#released.abort();
     await this.#watching;
     try {
       await this.#holder.release();
       await this.#holder.cleanup();
     } catch (error) {
-      if (!(error instanceof KvorumError)) throw error; // else the end of the session gives it back
+      // Destroying the session releases the lock anyway.
+      if (!(error instanceof KvorumError)) throw error;
     } finally {
       await this.#session[Symbol.asyncDispose]();
     }

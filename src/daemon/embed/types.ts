@@ -1,59 +1,74 @@
 import type { ClientOptions } from "../../api/client/index.ts";
 import type { Client } from "./client.ts";
 
-/** Settings by their names in configuration files: `{ node_name: "one", ports: { http: 8500 } }`. */
+/**
+ * Settings with the same keys as in configuration files, such as `{ node_name: "one", ports: {
+ * http: 8500 } }`.
+ */
 export type Settings = Readonly<Record<string, unknown>>;
 
 export interface ConfigRequest {
   /**
-   * Starts from the settings of `agent -dev`: one server that keeps everything in memory and listens on 127.0.0.1. Ports that neither files nor
-   * settings name are free ones.
+   * Uses the defaults of `agent -dev`: a single in-memory server on 127.0.0.1. Ports that are not
+   * set in `files` or `settings` are selected automatically.
    */
   readonly dev?: boolean;
-  /** Configuration files (JSON or HCL) and folders of them; later ones count more. */
+  /** Configuration files (JSON or HCL) and directories. Later ones take precedence. */
   readonly files?: readonly string[];
-  /** Count more than files. A port of 0 is a free port here; in a file it is off. */
+  /**
+   * Settings that override the files. Port 0 selects a free port here, whereas in a file it
+   * disables the listener.
+   */
   readonly settings?: Settings;
 }
 
-/** A configuration that was read and found valid, for `startAgent`. */
+/** A validated configuration to pass to `startAgent`. */
 export interface AgentConfig {
   readonly nodeName: string;
   readonly datacenter: string;
   readonly server: boolean;
-  /** Empty: everything is kept in memory. */
+  /** Empty if all state is kept in memory. */
   readonly dataDir: string;
-  /** What the agent logs at its start: settings without effect, files passed over. */
+  /** Warnings that the agent logs at startup, such as ignored settings and skipped files. */
   readonly warnings: readonly string[];
 }
 
 export interface AgentOptions {
-  /** From `loadConfig`; a development agent on free ports when not given. */
+  /** The result of `loadConfig`. Defaults to a development agent on free ports. */
   readonly config?: AgentConfig;
-  /** Gets each line of the log, without its line end; nobody does when not given. `log_level` says which lines there are. */
+  /**
+   * Receives each log line without its trailing newline. By default, logs are discarded.
+   * `log_level` controls the verbosity.
+   */
   readonly log?: (line: string) => void;
 }
 
-/** An agent that runs inside this program. Disposing stops it: its ports and files are free then. */
+/**
+ * An agent that runs in the current process. Disposing of it stops the agent and releases its ports
+ * and files.
+ */
 export interface Agent extends AsyncDisposable {
   readonly id: string;
   readonly name: string;
   readonly datacenter: string;
-  /** `host:port` of the HTTP API; empty where it is off. */
+  /** `host:port` of the HTTP API, or empty if it is disabled. */
   readonly httpAddress: string;
-  /** `host:port` for DNS, UDP and TCP; empty where it is off. */
+  /** `host:port` of the DNS server (UDP and TCP), or empty if it is disabled. */
   readonly dnsAddress: string;
-  /** `host:port` that other agents join by (`retry_join`); empty where gossip is off. */
+  /** `host:port` for other agents to join (`retry_join`), or empty if gossip is disabled. */
   readonly gossipAddress: string;
-  /** A client of this agent. */
+  /** Creates a client for this agent. */
   client(options?: ClientRequest): Client;
   /** Leaves the cluster, then stops. */
   leave(): Promise<void>;
-  /** Reads files and settings anew; what can change while running changes. Rejects with a `KvorumError` of code `config`, and nothing has changed. */
+  /**
+   * Reloads the files and settings, and applies the changes that need no restart. If the
+   * configuration is invalid, changes nothing and rejects with a `KvorumError` with code `config`.
+   */
   reload(): Promise<void>;
-  /** Resolves once the agent has stopped, whoever stopped it. */
+  /** Resolves when the agent has stopped for any reason. */
   readonly stopped: Promise<void>;
 }
 
-/** The agent knows its own address. */
+/** Client options without the address, which the agent provides. */
 export type ClientRequest = Omit<ClientOptions, "address" | "ssl">;

@@ -4,10 +4,10 @@ import { unreachable } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 
-/** What to watch, with the parameters of `kvorum watch`. */
+/** A watch specification, with the same parameters as `kvorum watch`. */
 export type WatchRequest = {
   readonly datacenter?: string;
-  /** Any server may answer, also one that lags behind. */
+  /** Allows any server to respond, even if its data is stale. */
   readonly stale?: boolean;
 } & (
   | { readonly type: "key"; readonly key: string }
@@ -19,8 +19,9 @@ export type WatchRequest = {
 );
 
 /**
- * What is there, then what is there after each change, until `signal` is aborted. Rejects when the first question fails; later ones are asked again,
- * since agents restart. Throws `KvorumError` of code `config` for a request that makes no sense.
+ * Yields the current result, then a new one after each change, until `signal` is aborted. Rejects
+ * if the first query fails; later queries are retried because the agent may be restarting. Throws
+ * `KvorumError` with code `config` for an invalid request.
  */
 export async function* watch(
   client: Client,
@@ -31,7 +32,7 @@ export async function* watch(
   const plan = parseWatchPlan(from, parseCommonWatchParams(from));
   rejectUnknownWatchParams(from);
   const core = new WatchCore({ plan, digest: (text) => text, seen: undefined, fireAtStart: true });
-  let answered = false;
+  let hasResponded = false;
   let event: WatchEvent = { kind: "begin" };
   while (!signal.aborted) {
     for (const effect of core.step(event)) {
@@ -39,10 +40,10 @@ export async function* watch(
         case "ask":
           try {
             event = { kind: "answered", ...(await readBlocking(client, plan.question, { index: effect.index, signal })) };
-            answered = true;
+            hasResponded = true;
           } catch (error) {
             if (signal.aborted) return;
-            if (!answered || !(error instanceof KvorumError)) throw error;
+            if (!hasResponded || !(error instanceof KvorumError)) throw error;
             event = { kind: "failed" };
           }
           break;

@@ -1,5 +1,5 @@
 import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeAccess } from "../../model/index.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
 import { ADMISSION_RETRY_MS, REJECTED_RETRY_MS } from "./limits.ts";
@@ -37,7 +37,7 @@ export async function runTokenRenewal({ agent, nodeId, access, store, clock, log
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       if (error.code === "permission-denied" && lastLoggedError !== error.message)
-        logger.warn("Failed to renew the access token of this node", { error: messageOf(error) });
+        logger.warn("Failed to renew the access token of this node", { error: getErrorMessage(error) });
       lastLoggedError = error.message;
       await pause(clock, error.code === "permission-denied" ? REJECTED_RETRY_MS : ADMISSION_RETRY_MS, signal);
     }

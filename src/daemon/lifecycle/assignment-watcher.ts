@@ -1,6 +1,6 @@
 import { type Clock, pause } from "../../lib/platform/index.ts";
 import { unlessAborted } from "../../lib/util/abort.ts";
-import { type Assignments, type Backend, heldIn, type Read, type TaskRow, withChanges, withDelta } from "../../model/index.ts";
+import { type Assignments, type Backend, getHeldDependencyIds, type ReadResponse, type TaskRow, applyAssignmentChanges, applyAssignmentDelta } from "../../model/index.ts";
 import { fetchAssignments } from "./node-calls.ts";
 
 export interface AssignmentWatcherOptions {
@@ -17,10 +17,10 @@ export interface AssignmentWatcherOptions {
  */
 export class AssignmentWatcher {
   readonly #options: AssignmentWatcherOptions;
-  #known: Read<Assignments> | undefined;
+  #known: ReadResponse<Assignments> | undefined;
   /** The known tasks by ID. */
   #byId = new Map<string, TaskRow>();
-  #pendingFetch: Promise<Read<Assignments>> | undefined;
+  #pendingFetch: Promise<ReadResponse<Assignments>> | undefined;
 
   constructor(options: AssignmentWatcherOptions) {
     this.#options = options;
@@ -31,13 +31,13 @@ export class AssignmentWatcher {
    * After a few minutes they are returned unchanged, so that consumers can reconcile. Rejects if
    * either signal aborts or no server responds.
    */
-  async read(index: number, signal: AbortSignal): Promise<Read<Assignments>> {
+  async read(index: number, signal: AbortSignal): Promise<ReadResponse<Assignments>> {
     if (this.#known !== undefined && this.#known.meta.index !== index) return this.#known;
     this.#pendingFetch ??= this.#fetch().finally(() => (this.#pendingFetch = undefined));
     return unlessAborted(this.#pendingFetch, signal);
   }
 
-  async #fetch(): Promise<Read<Assignments>> {
+  async #fetch(): Promise<ReadResponse<Assignments>> {
     const known = this.#known;
     const response = known === undefined ? await this.#fetchAll() : ((await this.#fetchChanges(known)) ?? (await this.#fetchAll()));
     if (response.value.delta === undefined) this.#byId = new Map(response.value.tasks.map((task) => [task.id, task]));
@@ -45,7 +45,7 @@ export class AssignmentWatcher {
     return response;
   }
 
-  #fetchAll(): Promise<Read<Assignments>> {
+  #fetchAll(): Promise<ReadResponse<Assignments>> {
     return fetchAssignments(this.#options.backend, { ...this.#options, minIndex: 0 });
   }
 
@@ -54,12 +54,12 @@ export class AssignmentWatcher {
    * example because this server lags behind the previous one. The caller then reads from the
    * leader.
    */
-  async #fetchChanges({ value: known, meta: { index } }: Read<Assignments>): Promise<Read<Assignments> | undefined> {
+  async #fetchChanges({ value: known, meta: { index } }: ReadResponse<Assignments>): Promise<ReadResponse<Assignments> | undefined> {
     const pauseMs = known.delta?.pauseMs ?? 0;
     if (pauseMs > 0) await pause(this.#options.clock, pauseMs, this.#options.signal);
-    const { value, meta } = await fetchAssignments(this.#options.backend, { ...this.#options, minIndex: index, held: heldIn(known) });
+    const { value, meta } = await fetchAssignments(this.#options.backend, { ...this.#options, minIndex: index, held: getHeldDependencyIds(known) });
     if (meta.index < index) return undefined;
-    const merged = value.delta === undefined ? withChanges(known, value) : withDelta(known, value, this.#byId);
+    const merged = value.delta === undefined ? applyAssignmentChanges(known, value) : applyAssignmentDelta(known, value, this.#byId);
     return merged && { value: merged, meta };
   }
 }

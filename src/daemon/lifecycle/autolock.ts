@@ -1,7 +1,7 @@
 import type { DataEncryption } from "../../cluster/storage/index.ts";
 import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { followTables } from "../../orchestrator/index.ts";
 import type { RunningNode } from "../roles/index.ts";
 import { ADMISSION_RETRY_MS, CATCH_UP_POLL_MS, CATCH_UP_TIMEOUT_MS } from "./limits.ts";
@@ -74,7 +74,7 @@ export async function setUnlockKey(encryption: DataEncryption, key: string, logg
   try {
     await encryption.autolock(key);
   } catch (error) {
-    passBugs(error);
-    logger.error("Failed to change the key of the data directory; it still opens with the previous key", { error: messageOf(error) });
+    crashOnBug(error);
+    logger.error("Failed to change the key of the data directory; it still opens with the previous key", { error: getErrorMessage(error) });
   }
 }

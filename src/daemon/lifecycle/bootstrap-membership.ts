@@ -1,6 +1,6 @@
 import { createCa } from "../../lib/pki/index.ts";
 import type { Random } from "../../lib/platform/index.ts";
-import { type Admission, type NodeAccess, newSwarmId } from "../../model/index.ts";
+import { type NodeAdmissionRequest, type NodeAccess, newSwarmId } from "../../model/index.ts";
 import type { ClusterOptions } from "../../orchestrator/index.ts";
 import { certificateLifeMs } from "../roles/index.ts";
 import type { ManagerAddresses } from "./addresses.ts";
@@ -13,7 +13,7 @@ export interface BootstrapMembershipRequest {
   readonly agentId: string;
   readonly datacenter: string;
   readonly addresses: ManagerAddresses;
-  readonly availability: Admission["availability"];
+  readonly availability: NodeAdmissionRequest["availability"];
   readonly options: ClusterOptions;
   /**
    * Whether agents use certificates issued by the new cluster for TLS, rather than configured

@@ -37,11 +37,11 @@ export class NodeCredentials {
   /** Starts watching for CA and join token rotations. Call this once the node has been admitted. */
   watchRotations(agent: RunningNode | RunningClient, { nodeId, scope }: { readonly nodeId: string; readonly scope: Scope }): void {
     const { membership, describe, clock, logger } = this.#options;
-    const of = { agent, nodeId, clock, logger };
+    const common = { agent, nodeId, clock, logger };
     if (this.areUsedBy(agent) || agent.config.tls.autoEncrypt)
-      scope.spawn("authority", (signal) => watchCaRotation({ ...of, renew: () => this.#renewAny(agent) }, signal));
+      scope.spawn("authority", (signal) => watchCaRotation({ ...common, renew: () => this.#renewAny(agent) }, signal));
     const store = { access: () => membership()?.access, store: (access: Membership["access"]) => describe({ access }) };
-    scope.spawn("access token", (signal) => runTokenRenewal({ ...of, ...store }, signal));
+    scope.spawn("access token", (signal) => runTokenRenewal({ ...common, ...store }, signal));
   }
 
   async #renewAny(agent: RunningNode | RunningClient): Promise<void> {

@@ -1,6 +1,6 @@
 import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
 import { revokeNodeToken } from "./access-token.ts";
 import { HAND_OVER_MS, STOP_ANNOUNCEMENT_MS } from "./limits.ts";
@@ -27,8 +27,8 @@ export async function handOverTasks({ agent, admission, tasks, logger }: Departu
     await admission.wait(HAND_OVER_MS);
     await tasks?.handOver();
   } catch (error) {
-    passBugs(error);
-    logger.warn("Leaving before others have taken over the tasks of this node", { error: messageOf(error) });
+    crashOnBug(error);
+    logger.warn("Leaving before others have taken over the tasks of this node", { error: getErrorMessage(error) });
   }
 }
 
@@ -42,8 +42,8 @@ export async function announceStop({ agent, admission, tasks, logger }: Departur
     try {
       if ((await tasks?.isIdle()) === false) await sendNodeReport(agent.ownBackend, { nodeId, leaving: isPermanent, stopping: !isPermanent, statuses: [] });
     } catch (error) {
-      passBugs(error);
-      logger.warn("Failed to announce the stop to the leader", { error: messageOf(error) });
+      crashOnBug(error);
+      logger.warn("Failed to announce the stop to the leader", { error: getErrorMessage(error) });
     } finally {
       done.abort();
     }
@@ -57,8 +57,8 @@ export async function revokeAccessOnLeave({ agent, logger }: DepartureContext, m
   try {
     await revokeNodeToken(agent, membership.access.secretId);
   } catch (error) {
-    passBugs(error);
-    logger.warn("Failed to revoke the access token of this node: remove the node to revoke it", { error: messageOf(error) });
+    crashOnBug(error);
+    logger.warn("Failed to revoke the access token of this node: remove the node to revoke it", { error: getErrorMessage(error) });
   }
 }
 

@@ -2,7 +2,7 @@ import type { Clock, Random } from "../../lib/platform/index.ts";
 import {
   type Backend,
   LOGS_EVENT,
-  type LogPiece,
+  type TaskLogChunk,
   type LogSource,
   type NodeRow,
   newSwarmId,
@@ -30,23 +30,23 @@ const STATES_WITHOUT_OUTPUT: readonly TaskRow["status"]["state"][] = ["new", "pe
  * aborts.
  */
 export async function* gatherLogs(
-  of: LogSource,
+  source: LogSource,
   { wish, signal }: { readonly wish: TaskLogOptions; readonly signal: AbortSignal },
   { backend, clock, random }: GatherOptions,
 ): AsyncGenerator<TaskLogs> {
   const session = newSwarmId(random);
-  const take = async (begin: boolean): Promise<readonly LogPiece[]> =>
+  const take = async (begin: boolean): Promise<readonly TaskLogChunk[]> =>
     backend.call("Swarm.TakeLogs", { session, begin, waitMs: begin ? 0 : LOG_WAIT_MS, options: WRITE });
   const pending = new PendingTasks(wish.follow);
   await take(true);
   for (let first = true; !signal.aborted; first = false) {
     // Following a service includes tasks that are created later.
-    if ((first || wish.follow) && pending.add(await listTasksWithOutput(backend, of)))
-      await backend.call("Event.Fire", { name: LOGS_EVENT, payload: encodeLogRequest({ session, of, wish }), options: WRITE });
+    if ((first || wish.follow) && pending.add(await listTasksWithOutput(backend, source)))
+      await backend.call("Event.Fire", { name: LOGS_EVENT, payload: encodeLogRequest({ session, of: source, wish }), options: WRITE });
     const { value: nodes } = await backend.call("Swarm.Nodes", { options: READ });
     // A service's history may name nodes that were removed or left behind by a restore. Their
     // output can never be read, so it does not make the service's log incomplete.
-    const lost = pending.giveUp(nodes).filter(({ id }) => "taskId" in of || nodes.some((node) => node.id === id));
+    const lost = pending.giveUp(nodes).filter(({ id }) => "taskId" in source || nodes.some((node) => node.id === id));
     if (lost.length > 0) yield { kind: "missing", nodes: lost.map(({ id, name }) => ({ id, name })) };
     // Missing nodes are listed when the stream ends, which a follower would never see.
     if (wish.follow) for (const { id, name, taskId } of lost) yield { kind: "fault", taskId, fault: `node ${name || id} is not available` };
@@ -133,9 +133,9 @@ class PendingTasks {
   }
 }
 
-async function listTasksWithOutput(backend: Backend, of: LogSource): Promise<readonly TaskRow[]> {
+async function listTasksWithOutput(backend: Backend, source: LogSource): Promise<readonly TaskRow[]> {
   const { value } = await backend.call("Swarm.Tasks", { options: READ });
   return value.filter(
-    (task) => ("taskId" in of ? task.id === of.taskId : task.serviceId === of.serviceId) && !STATES_WITHOUT_OUTPUT.includes(task.status.state),
+    (task) => ("taskId" in source ? task.id === source.taskId : task.serviceId === source.serviceId) && !STATES_WITHOUT_OUTPUT.includes(task.status.state),
   );
 }

@@ -1,7 +1,7 @@
 import { type CertificateAuthority, isRenewalDue, issueCertificate } from "../../lib/pki/index.ts";
 import type { Clock, Logger } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { agentAuthorityOf, type NodeRole } from "../../model/index.ts";
+import { getAgentCa, type NodeRole } from "../../model/index.ts";
 import {
   type AgentIdentity,
   buildIssueRequest,
@@ -45,7 +45,7 @@ export async function renewIdentity(agent: Agent, role: NodeRole, clock: Pick<Cl
   const cluster = "raft" in agent ? agent.state.swarm.view().cluster : undefined;
   if (cluster !== undefined) {
     const { id: agentId, datacenter } = agent;
-    const issued = await issueIdentity(agentAuthorityOf(cluster), { agentId, role, ...getIssuanceSettings(cluster), datacenter, now: clock.wall() });
+    const issued = await issueIdentity(getAgentCa(cluster), { agentId, role, ...getIssuanceSettings(cluster), datacenter, now: clock.wall() });
     return { ...issued, ...toSignedCertificate(cluster, issued.certificate) };
   }
   if ("requestIdentity" in agent) return agent.requestIdentity();

@@ -1,4 +1,4 @@
-import type { Admission } from "../../model/index.ts";
+import type { NodeAdmissionRequest } from "../../model/index.ts";
 import type { ClusterOptions } from "../../orchestrator/index.ts";
 import { ipFamily } from "../config/index.ts";
 import { SwarmRequestError } from "./errors.ts";
@@ -6,7 +6,7 @@ import type { EngineRequestBody } from "./request-body.ts";
 
 export interface SwarmInitSettings {
   readonly options: ClusterOptions;
-  readonly availability: Admission["availability"];
+  readonly availability: NodeAdmissionRequest["availability"];
 }
 
 /**
@@ -30,10 +30,10 @@ export function parseInitSettings(body: EngineRequestBody): SwarmInitSettings {
   };
 }
 
-export function parseAvailability(body: EngineRequestBody): Admission["availability"] {
-  const said = body.text("Availability").toLowerCase();
-  if (said === "" || said === "active") return "active";
-  if (said === "pause" || said === "drain") return said;
+export function parseAvailability(body: EngineRequestBody): NodeAdmissionRequest["availability"] {
+  const value = body.text("Availability").toLowerCase();
+  if (value === "" || value === "active") return "active";
+  if (value === "pause" || value === "drain") return value;
   throw new SwarmRequestError(500, `invalid Availability: ${JSON.stringify(body.text("Availability"))}`);
 }
 

@@ -18,8 +18,8 @@ const UUID = /^[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}$/i;
 export async function initSwarm(node: SwarmNode, request: EngineRequest): Promise<EngineResponse> {
   const body = new EngineRequestBody(request.body);
   const { config, id: agentId } = node.agent;
-  const asked = { listen: body.text("ListenAddr"), advertise: body.text("AdvertiseAddr"), own: config.advertiseAddr };
-  const addresses = resolveManagerAddresses({ ...asked, interfaces: node.interfaces() });
+  const requested = { listen: body.text("ListenAddr"), advertise: body.text("AdvertiseAddr"), own: config.advertiseAddr };
+  const addresses = resolveManagerAddresses({ ...requested, interfaces: node.interfaces() });
   const { options, availability } = parseInitSettings(body);
   const accessToken = body.text("AccessToken");
   if (accessToken !== "" && !UUID.test(accessToken)) throw new SwarmRequestError(400, "AccessToken is not a UUID");

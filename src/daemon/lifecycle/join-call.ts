@@ -3,15 +3,15 @@ import { once } from "node:events";
 import { request } from "node:http";
 import { connect, type TLSSocket } from "node:tls";
 import { getCertificateDigest, type JoinToken } from "../../lib/pki/index.ts";
-import { connectTo, dialFault, parseAddress } from "../../lib/platform/index.ts";
+import { connectTo, describeDialError, parseAddress } from "../../lib/platform/index.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
-import type { Admission } from "../../model/index.ts";
+import type { NodeAdmissionRequest } from "../../model/index.ts";
 import { SwarmRequestError } from "./errors.ts";
 import type { JoinGrant } from "./join-grant.ts";
 import { JOIN_REQUEST_TIMEOUT_MS, MAX_JOIN_RESPONSE_BYTES } from "./limits.ts";
 
 /** The information that a joining node sends about itself. */
-export interface JoinRequest extends Omit<Admission, "secret"> {
+export interface JoinRequest extends Omit<NodeAdmissionRequest, "secret"> {
   /** A PKCS #10 signing request in PEM format. */
   readonly certificateRequest: string;
 }
@@ -43,7 +43,7 @@ async function dial(address: string): Promise<TLSSocket> {
     await once(socket, "secureConnect");
     return socket;
   } catch (error) {
-    const cause = dialFault(error, address);
+    const cause = describeDialError(error, address);
     throw new SwarmRequestError(500, `rpc error: code = Unavailable desc = connection error: desc = "transport: Error while dialing ${cause}"`);
   }
 }
@@ -62,7 +62,7 @@ function verifyManagerCa(socket: TLSSocket, { digest }: JoinToken): void {
 
 function post(socket: TLSSocket, body: string): Promise<{ readonly status: number; readonly text: string }> {
   return new Promise((resolve, reject) => {
-    const asked = request({
+    const httpRequest = request({
       createConnection: () => socket,
       method: "POST",
       path: "/join",
@@ -70,15 +70,15 @@ function post(socket: TLSSocket, body: string): Promise<{ readonly status: numbe
     });
     const fail = (): void => reject(new SwarmRequestError(500, "rpc error: code = Unavailable desc = transport is closing"));
     socket.once("timeout", fail);
-    asked.on("error", fail);
-    asked.on("response", (answered) => {
+    httpRequest.on("error", fail);
+    httpRequest.on("response", (response) => {
       const tooLarge = (): SwarmRequestError => new SwarmRequestError(500, `The manager's response exceeds ${MAX_JOIN_RESPONSE_BYTES} bytes`);
-      collectBytes(answered, MAX_JOIN_RESPONSE_BYTES, tooLarge).then(
-        (bytes) => resolve({ status: answered.statusCode ?? 0, text: bytes.toString("utf8") }),
+      collectBytes(response, MAX_JOIN_RESPONSE_BYTES, tooLarge).then(
+        (bytes) => resolve({ status: response.statusCode ?? 0, text: bytes.toString("utf8") }),
         (error: unknown) => (error instanceof SwarmRequestError ? reject(error) : fail()),
       );
     });
-    asked.end(body);
+    httpRequest.end(body);
   });
 }
 

@@ -3,10 +3,10 @@ import { createServer, type Server } from "node:https";
 import type { Socket } from "node:net";
 import { issueCertificate, signCsr } from "../../lib/pki/index.ts";
 import { type Logger, type Platform, parseAddress } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { collectBytes } from "../../lib/util/byte-collector.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
-import { type Admission, agentAuthorityOf, type ClusterRow } from "../../model/index.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { type NodeAdmissionRequest, getAgentCa, type ClusterRow } from "../../model/index.ts";
 import { followTables } from "../../orchestrator/index.ts";
 import { buildIssueRequest, getIssuanceSettings, type RunningNode, SWARM_DOMAIN, toSignedCertificate } from "../roles/index.ts";
 import type { JoinGrant } from "./join-grant.ts";
@@ -59,7 +59,7 @@ async function listen(options: JoinListenerOptions): Promise<AsyncDisposable> {
   const cluster = await waitForCluster(agent, signal);
   const server = createServer(NO_CAS, (request, response) => {
     handleJoinRequest(options, request)
-      .catch((error: unknown) => ({ code: error instanceof KvorumError ? error.code : "internal", message: messageOf(error) }))
+      .catch((error: unknown) => ({ code: error instanceof KvorumError ? error.code : "internal", message: getErrorMessage(error) }))
       .then((body) => response.writeHead("nodeId" in body ? 200 : 403, { "Content-Type": "application/json" }).end(JSON.stringify(body)))
       .catch(() => response.destroy());
   });
@@ -90,7 +90,7 @@ function beforeHandshake(server: Server, prepare: () => Promise<void>): void {
         else for (const listener of accept) listener.call(server, socket);
       },
       (error: unknown) => {
-        passBugs(error);
+        crashOnBug(error);
         socket.destroy();
       },
     );
@@ -147,7 +147,7 @@ function createCertificateRefresher(options: JoinListenerOptions, first: Cluster
       inUse = present;
     } catch (error) {
       issued = undefined;
-      platform.log.logger.named("swarm").warn("Failed to issue the join listener's certificate", { error: messageOf(error) });
+      platform.log.logger.named("swarm").warn("Failed to issue the join listener's certificate", { error: getErrorMessage(error) });
       throw error;
     }
   };
@@ -166,7 +166,7 @@ async function issueListenerCredentials({ nodeId, advertise, platform }: JoinLis
 function bindServer(server: Server, listen: string): Promise<void> {
   const { host, port } = parseAddress(listen);
   return new Promise((resolve, reject) => {
-    server.once("error", (error) => reject(new KvorumError("unavailable", `Cannot listen on ${listen}: ${messageOf(error)}`, { cause: error })));
+    server.once("error", (error) => reject(new KvorumError("unavailable", `Cannot listen on ${listen}: ${getErrorMessage(error)}`, { cause: error })));
     server.listen({ host, port }, resolve);
   });
 }
@@ -192,21 +192,21 @@ async function handleJoinRequest(options: JoinListenerOptions, request: Incoming
 async function signJoinCertificate(
   { agent, platform, secured }: JoinListenerOptions,
   request: unknown,
-  { role, agentId }: Pick<JoinGrant, "role"> & Pick<Admission, "agentId">,
+  { role, agentId }: Pick<JoinGrant, "role"> & Pick<NodeAdmissionRequest, "agentId">,
 ): Promise<JoinGrant["signed"]> {
   const { cluster } = agent.state.swarm.view();
   if (!secured() || typeof request !== "string" || cluster === undefined) return undefined;
   const { datacenter } = agent;
   const fields = buildIssueRequest({ agentId, role, ...getIssuanceSettings(cluster), datacenter, domain: SWARM_DOMAIN, now: platform.clock.wall() });
-  return toSignedCertificate(cluster, await signCsr(agentAuthorityOf(cluster), request, fields));
+  return toSignedCertificate(cluster, await signCsr(getAgentCa(cluster), request, fields));
 }
 
 /**
  * Parses a join request, coercing its fields to strings. Rejects an empty secret, which only
  * existing members may use.
  */
-function parseAdmission(body: Readonly<Record<string, unknown>>): Admission {
-  const field = (name: keyof Admission): string => String(body[name] ?? "");
+function parseAdmission(body: Readonly<Record<string, unknown>>): NodeAdmissionRequest {
+  const field = (name: keyof NodeAdmissionRequest): string => String(body[name] ?? "");
   if (field("secret") === "") throw new KvorumError("permission-denied", "A valid join token is necessary to join this cluster");
   const availability = field("availability");
   return {

@@ -1,5 +1,5 @@
 import { createCsr, parseJoinToken } from "../../lib/pki/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { EngineRequest, EngineResponse } from "../../model/index.ts";
 import { MANAGER_PORT, resolveManagerAddresses, splitManagerAddress } from "./addresses.ts";
 import { SwarmRequestError } from "./errors.ts";
@@ -58,7 +58,7 @@ async function tryManagers(managers: readonly string[], attempt: (address: strin
       lastError = error;
     }
   }
-  throw lastError instanceof SwarmRequestError ? lastError : new SwarmRequestError(500, messageOf(lastError));
+  throw lastError instanceof SwarmRequestError ? lastError : new SwarmRequestError(500, getErrorMessage(lastError));
 }
 
 async function waitForAdmission(node: SwarmNode): Promise<void> {

@@ -2,8 +2,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { Overlay } from "../../agent/network/overlay/index.ts";
 import type { RealPlatform } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { AgentEnvironment } from "./task-runner.ts";
 
@@ -33,10 +33,10 @@ export async function openLocalOverlay(scope: Scope, { platform, environment, da
     return { overlay, overlayError: undefined };
   } catch (error) {
     // An overlay failure must not prevent the store or the node's other tasks from starting.
-    passBugs(error);
+    crashOnBug(error);
     await overlayScope[Symbol.asyncDispose]();
     const remedy = "install iproute2, and restart the agent as root or with CAP_NET_ADMIN and CAP_SYS_ADMIN";
-    const overlayError = `Overlay networks are unavailable (${messageOf(error)}); ${remedy}`;
+    const overlayError = `Overlay networks are unavailable (${getErrorMessage(error)}); ${remedy}`;
     logger.warn(overlayError);
     return { overlay: undefined, overlayError };
   }

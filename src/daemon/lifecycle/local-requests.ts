@@ -1,4 +1,4 @@
-import { askCluster, MEMBERSHIP_ROUTES, type SwarmPort, swarmInfo } from "../../api/docker/index.ts";
+import { handleClusterRequest, MEMBERSHIP_ROUTES, type SwarmNodeApi, swarmInfo } from "../../api/docker/index.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 import type { EngineRequest, EngineResponse } from "../../model/index.ts";
 
@@ -9,7 +9,7 @@ const LOCAL_ROUTES = new Set(["POST /swarm/init", "POST /swarm/join", "POST /swa
  * Reports whether a locked manager handles this request without a token, which it could not verify.
  * Such requests either unlock it or report that it is locked.
  */
-export function isOpenWhileLocked(port: SwarmPort, { method, path }: EngineRequest): boolean {
+export function isOpenWhileLocked(port: SwarmNodeApi, { method, path }: EngineRequest): boolean {
   return port.state().state === "locked" && !MEMBERSHIP_ROUTES.includes(`${method} ${path}`);
 }
 
@@ -18,10 +18,10 @@ export function isOpenWhileLocked(port: SwarmPort, { method, path }: EngineReque
  * requests that go to the leader, also from a worker. For `GET /info`, returns only the swarm
  * section.
  */
-export function handleLocalSwarmRequest(port: SwarmPort, request: EngineRequest): Promise<EngineResponse> | undefined {
-  const asked = `${request.method} ${request.path}`;
-  if (asked === "GET /info") return swarmInfo(port, request.version).then((Swarm) => ({ status: 200, body: { Swarm } }));
-  return LOCAL_ROUTES.has(asked) || ["inactive", "locked"].includes(port.state().state) ? askCluster(port, request) : undefined;
+export function handleLocalSwarmRequest(port: SwarmNodeApi, request: EngineRequest): Promise<EngineResponse> | undefined {
+  const route = `${request.method} ${request.path}`;
+  if (route === "GET /info") return swarmInfo(port, request.version).then((Swarm) => ({ status: 200, body: { Swarm } }));
+  return LOCAL_ROUTES.has(route) || ["inactive", "locked"].includes(port.state().state) ? handleClusterRequest(port, request) : undefined;
 }
 
 /**

@@ -1,8 +1,8 @@
 import type { Runner, TaskOutput } from "../../agent/tasks/index.ts";
 import { type Clock, type Logger, pause } from "../../lib/platform/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
-import { type Backend, LOGS_EVENT, type LogLine, type LogPiece } from "../../model/index.ts";
+import { type Backend, LOGS_EVENT, type LogLine, type TaskLogChunk } from "../../model/index.ts";
 import { LOG_CHUNK_BYTES, LOG_READER_CHECK_MS } from "./limits.ts";
 import { decodeLogRequest } from "./log-event.ts";
 
@@ -45,7 +45,7 @@ export class LogSender {
       try {
         await this.#sendOutput(logRequest.session, output);
       } catch (error) {
-        logger.debug("Failed to send task logs", { task: output.taskId, error: messageOf(error) });
+        logger.debug("Failed to send task logs", { task: output.taskId, error: getErrorMessage(error) });
       } finally {
         this.#activeStreams.delete(key);
       }
@@ -74,7 +74,7 @@ export class LogSender {
 
   async #sendOutput(session: string, { taskId, lines }: TaskOutput): Promise<void> {
     const { backend, nodeId } = this.#options;
-    const send = async (chunk: Pick<LogPiece, "lines" | "isLast" | "fault">): Promise<boolean> => {
+    const send = async (chunk: Pick<TaskLogChunk, "lines" | "isLast" | "fault">): Promise<boolean> => {
       const request = { nodeId, session, pieces: [{ taskId, ...chunk }], options: WRITE };
       return (await backend.call("Swarm.TellLogs", request)).isWanted;
     };
@@ -86,7 +86,7 @@ export class LogSender {
         for (const part of splitIntoChunks(batch)) if (!(await send({ lines: part, isLast: false, fault: "" }))) return;
       }
     } catch (error) {
-      fault = messageOf(error);
+      fault = getErrorMessage(error);
     }
     await send({ lines: [], isLast: true, fault });
   }

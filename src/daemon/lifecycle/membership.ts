@@ -2,7 +2,7 @@ import { join } from "node:path";
 import type { Files } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { SerialQueue } from "../../lib/util/serial-queue.ts";
-import type { Admission, NodeAccess, NodeRole } from "../../model/index.ts";
+import type { NodeAdmissionRequest, NodeAccess, NodeRole } from "../../model/index.ts";
 import type { ClusterOptions } from "../../orchestrator/index.ts";
 import type { AgentIdentity } from "../roles/index.ts";
 import { MAX_QUEUED_MEMBERSHIP_CHANGES } from "./limits.ts";
@@ -36,7 +36,7 @@ export interface Membership {
    */
   readonly listen: string;
   readonly advertise: string;
-  readonly availability: Admission["availability"];
+  readonly availability: NodeAdmissionRequest["availability"];
 }
 
 /**

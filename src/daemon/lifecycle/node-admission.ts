@@ -1,21 +1,21 @@
 import type { Clock } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { Admitted } from "../../model/index.ts";
+import type { NodeAdmissionResult } from "../../model/index.ts";
 import { ADMISSION_TIMEOUT_MS } from "./limits.ts";
 
 /** Tracks whether the cluster has admitted this agent as a node, and lets callers wait for that. */
 export class NodeAdmission {
   readonly #clock: Clock;
   /** Waiters receive `undefined` if the agent stops first. */
-  readonly #waiting = new Set<(admitted: Admitted | undefined) => void>();
-  #admitted: Admitted | undefined;
+  readonly #waiting = new Set<(admitted: NodeAdmissionResult | undefined) => void>();
+  #admitted: NodeAdmissionResult | undefined;
   #rejection = "";
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  get admitted(): Admitted | undefined {
+  get admitted(): NodeAdmissionResult | undefined {
     return this.#admitted;
   }
 
@@ -30,7 +30,7 @@ export class NodeAdmission {
     this.#rejection = "";
   }
 
-  accept(admitted: Admitted): void {
+  accept(admitted: NodeAdmissionResult): void {
     this.#admitted = admitted;
     this.#rejection = "";
     this.#notifyWaiters(admitted);
@@ -50,14 +50,14 @@ export class NodeAdmission {
    * Resolves once the node is admitted. Rejects with `timeout`, or with `unavailable` if the agent
    * stops.
    */
-  wait(withinMs = ADMISSION_TIMEOUT_MS): Promise<Admitted> {
+  wait(withinMs = ADMISSION_TIMEOUT_MS): Promise<NodeAdmissionResult> {
     if (this.#admitted !== undefined) return Promise.resolve(this.#admitted);
     return new Promise((resolve, reject) => {
       const timer = this.#clock.after(withinMs, () => {
         this.#waiting.delete(done);
         reject(new KvorumError("timeout", "Timeout was reached before node joined"));
       });
-      const done = (admitted: Admitted | undefined): void => {
+      const done = (admitted: NodeAdmissionResult | undefined): void => {
         timer[Symbol.dispose]();
         if (admitted === undefined) reject(new KvorumError("unavailable", "The agent is stopping"));
         else resolve(admitted);
@@ -66,7 +66,7 @@ export class NodeAdmission {
     });
   }
 
-  #notifyWaiters(admitted: Admitted | undefined): void {
+  #notifyWaiters(admitted: NodeAdmissionResult | undefined): void {
     for (const done of this.#waiting) done(admitted);
     this.#waiting.clear();
   }

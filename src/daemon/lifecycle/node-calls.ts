@@ -1,5 +1,5 @@
-import type { Soon } from "../../lib/util/later.ts";
-import type { Assignments, Backend, NodeNetworks, NodeReport, Read, ReadOptions } from "../../model/index.ts";
+import type { MaybeAsync } from "../../lib/util/later.ts";
+import type { Assignments, Backend, NodeNetworks, NodeReport, ReadResponse, ReadOptions } from "../../model/index.ts";
 import { FOLLOW_STALE_MS } from "./limits.ts";
 
 const WRITE = { datacenter: "", token: "" } as const;
@@ -20,7 +20,7 @@ export interface AssignmentsRequest {
  * Reads a node's assignments. If `held` is set, the caller has them as of `minIndex`, along with
  * those secrets, configs and networks, and waits for changes. Otherwise the leader serves the read.
  */
-export function fetchAssignments(backend: Backend, request: AssignmentsRequest & { readonly held?: readonly string[] }): Promise<Read<Assignments>> {
+export function fetchAssignments(backend: Backend, request: AssignmentsRequest & { readonly held?: readonly string[] }): Promise<ReadResponse<Assignments>> {
   const { nodeId, held } = request;
   const changesOnly = held !== undefined;
   const consistency = changesOnly ? STALE_READ : READ;
@@ -30,12 +30,12 @@ export function fetchAssignments(backend: Backend, request: AssignmentsRequest &
 }
 
 /** Runs a blocking query for the networks of a node's tasks. */
-export function fetchNodeNetworks(backend: Backend, request: AssignmentsRequest): Promise<Read<NodeNetworks>> {
+export function fetchNodeNetworks(backend: Backend, request: AssignmentsRequest): Promise<ReadResponse<NodeNetworks>> {
   return runBlockingQuery(request, (options, onCancel) => backend.call("Swarm.Networks", { nodeId: request.nodeId, options }, onCancel));
 }
 
 /** Runs a blocking query for the version of the join token for a node's role. */
-export function fetchJoinVersion(backend: Backend, request: AssignmentsRequest & { readonly token: string }): Promise<Read<string>> {
+export function fetchJoinVersion(backend: Backend, request: AssignmentsRequest & { readonly token: string }): Promise<ReadResponse<string>> {
   const { nodeId, minIndex, token } = request;
   const consistency = minIndex > 0 ? STALE_READ : {};
   return runBlockingQuery(request, (options, onCancel) =>
@@ -44,12 +44,12 @@ export function fetchJoinVersion(backend: Backend, request: AssignmentsRequest &
 }
 
 /** Runs a blocking query for the CA certificates that agents trust. */
-export function fetchTrustedCas(backend: Backend, request: Omit<AssignmentsRequest, "nodeId">): Promise<Read<readonly string[]>> {
+export function fetchTrustedCas(backend: Backend, request: Omit<AssignmentsRequest, "nodeId">): Promise<ReadResponse<readonly string[]>> {
   const consistency = request.minIndex > 0 ? STALE_READ : {};
   return runBlockingQuery(request, (options, onCancel) => backend.call("Swarm.Authorities", { options: { ...options, ...consistency } }, onCancel));
 }
 
-type Query<T> = (options: ReadOptions, onCancel: (run: () => void) => void) => Soon<T>;
+type Query<T> = (options: ReadOptions, onCancel: (run: () => void) => void) => MaybeAsync<T>;
 
 /** Runs a blocking query that is cancelled when the signal aborts. */
 async function runBlockingQuery<T>({ minIndex, signal }: Omit<AssignmentsRequest, "nodeId">, query: Query<T>): Promise<T> {

@@ -1,7 +1,7 @@
 import type { Logger } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { inBackground } from "../../lib/util/background.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { runInBackground } from "../../lib/util/background.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { startContainerDns } from "./container-dns.ts";
 import { NO_WORK, runTasks, type TaskRunner, type TaskRunnerOptions } from "./task-runner.ts";
@@ -25,13 +25,13 @@ export class NodeTasks implements AsyncDisposable {
     this.#logger = options.logger;
     // Containers that outlived the previous agent need DNS before any server is reachable.
     if (options.overlay?.hasContainers === true)
-      inBackground(this.#startContainerDns(), (error) => this.#logger.error("Failed to start DNS for containers", { error: messageOf(error) }));
+      runInBackground(this.#startContainerDns(), (error) => this.#logger.error("Failed to start DNS for containers", { error: getErrorMessage(error) }));
   }
 
   /** Starts running the tasks assigned to this node ID, replacing the previous runner. */
   runAs(nodeId: string, work: TaskRunnerOptions["work"]): void {
     const before = this.#scope;
-    this.#scope = new Scope((name, error) => this.#logger.error("Task failed", { task: name, error: messageOf(error) }));
+    this.#scope = new Scope((name, error) => this.#logger.error("Task failed", { task: name, error: getErrorMessage(error) }));
     this.#runner = this.#start(before, this.#scope, { ...this.#options, nodeId, work, nameServers: this.#startContainerDns() });
   }
 
@@ -83,8 +83,8 @@ export class NodeTasks implements AsyncDisposable {
       await before[Symbol.asyncDispose]();
       return await runTasks(scope, options);
     } catch (error) {
-      passBugs(error);
-      this.#logger.error("Failed to start the task runner", { error: messageOf(error) });
+      crashOnBug(error);
+      this.#logger.error("Failed to start the task runner", { error: getErrorMessage(error) });
       return undefined;
     }
   }

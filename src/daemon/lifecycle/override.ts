@@ -1,5 +1,5 @@
 import type { NodeAccess } from "../../model/index.ts";
-import type { Override, RuntimeConfig } from "../config/index.ts";
+import type { ConfigOverride, RuntimeConfig } from "../config/index.ts";
 import type { MembershipState } from "./membership.ts";
 
 /** The settings that determine an agent's cluster. Swarm commands override them. */
@@ -9,7 +9,7 @@ const CLUSTER_SETTINGS = ["server", "bootstrap", "bootstrap_expect", "start_join
  * Returns the configuration override for a membership state. `id` preserves the agent's node ID
  * when there is no data directory.
  */
-export function buildConfigOverride(state: MembershipState, { id }: { readonly id: string }): Override | undefined {
+export function buildConfigOverride(state: MembershipState, { id }: { readonly id: string }): ConfigOverride | undefined {
   const own = id === "" ? {} : { node_id: id };
   if (state === "configured") return undefined;
   if (state === "alone" || state === "locked") return { drop: CLUSTER_SETTINGS, defaults: {}, settings: { ...own, server: false } };
@@ -38,7 +38,7 @@ export function buildConfigOverride(state: MembershipState, { id }: { readonly i
   };
 }
 
-function accessSettings({ secretId, joinVersion, defaultPolicy, needsKeyList, needsHost }: NodeAccess): Override["settings"] {
+function accessSettings({ secretId, joinVersion, defaultPolicy, needsKeyList, needsHost }: NodeAccess): ConfigOverride["settings"] {
   // Only the bootstrap node's token has no join version. The first leader installs it as the master
   // token.
   const tokens = joinVersion === "" ? { agent: secretId, master: secretId } : { agent: secretId };

@@ -1,6 +1,6 @@
 import { openDataDirectory } from "../../cluster/storage/index.ts";
 import { formatJoinToken } from "../../lib/pki/index.ts";
-import { asOwnerOf, type Platform } from "../../lib/platform/index.ts";
+import { runAsDirectoryOwner, type Platform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { NetInterface, RuntimeConfig } from "../config/index.ts";
 import { assertCanListen, type ManagerAddresses, resolveManagerAddresses } from "./addresses.ts";
@@ -34,7 +34,7 @@ export interface PreparedCluster {
 export async function prepareCluster({ config, platform, interfaces, listen, advertise, accessToken }: PrepareRequest): Promise<PreparedCluster> {
   const { dataDir, advertiseAddr } = config;
   const addresses = await resolveAvailableAddresses({ listen, advertise, own: advertiseAddr, interfaces });
-  return asOwnerOf(dataDir, () => writeMembership({ config, platform, accessToken }, addresses));
+  return runAsDirectoryOwner(dataDir, () => writeMembership({ config, platform, accessToken }, addresses));
 }
 
 async function writeMembership(
@@ -56,9 +56,9 @@ async function writeMembership(
   return { joinTokens: { worker: formatToken("worker"), manager: formatToken("manager") }, address: addresses.advertise };
 }
 
-async function resolveAvailableAddresses(asked: Parameters<typeof resolveManagerAddresses>[0]): Promise<ManagerAddresses> {
+async function resolveAvailableAddresses(request: Parameters<typeof resolveManagerAddresses>[0]): Promise<ManagerAddresses> {
   try {
-    const addresses = resolveManagerAddresses(asked);
+    const addresses = resolveManagerAddresses(request);
     await assertCanListen(addresses.listen);
     return addresses;
   } catch (error) {

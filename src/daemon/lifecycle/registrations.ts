@@ -1,9 +1,9 @@
 import { EMPTY_CHECK_DEFINITION } from "../../agent/discovery/index.ts";
-import { drainMsOf } from "../../agent/network/proxy/index.ts";
+import { getDrainTimeoutMs } from "../../agent/network/proxy/index.ts";
 import type { Registrations, TaskInstance } from "../../agent/tasks/index.ts";
 import type { Clock, Logger } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { type CheckDefinition, isSwarmId, type LocalService, type ServiceDefinition, type TaskRow } from "../../model/index.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
 import { RETIRE_CALL_WAIT_MS } from "./limits.ts";
@@ -28,8 +28,8 @@ export class TaskRegistrations implements Registrations {
 
   register(instance: TaskInstance): void {
     this.#agent.local?.registerService(toServiceDefinition(instance), { replaceExistingChecks: true, isTask: true }).catch((error: unknown) => {
-      passBugs(error);
-      this.#logger.warn("Failed to register task as a service", { task: instance.id, error: messageOf(error) });
+      crashOnBug(error);
+      this.#logger.warn("Failed to register task as a service", { task: instance.id, error: getErrorMessage(error) });
     });
   }
 
@@ -38,7 +38,7 @@ export class TaskRegistrations implements Registrations {
   }
 
   async retire({ id: taskId, nodeId, serviceLabels }: TaskRow): Promise<void> {
-    const end = this.#clock.now() + drainMsOf(serviceLabels);
+    const end = this.#clock.now() + getDrainTimeoutMs(serviceLabels);
     try {
       for (let leftMs = end - this.#clock.now(); leftMs > 0; leftMs = end - this.#clock.now()) {
         const waitMs = Math.min(leftMs, RETIRE_CALL_WAIT_MS);
@@ -46,8 +46,8 @@ export class TaskRegistrations implements Registrations {
       }
       this.#logger.info("Stopping a task that is still serving requests", { task: taskId });
     } catch (error) {
-      passBugs(error);
-      this.#logger.warn("Stopping a task that other nodes may still send requests to", { task: taskId, error: messageOf(error) });
+      crashOnBug(error);
+      this.#logger.warn("Stopping a task that other nodes may still send requests to", { task: taskId, error: getErrorMessage(error) });
     }
   }
 

@@ -1,14 +1,14 @@
-import { passBugs } from "../../lib/util/assert.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { createOrchestrator } from "../../orchestrator/index.ts";
-import type { Override, RuntimeConfig } from "../config/index.ts";
+import type { ConfigOverride, RuntimeConfig } from "../config/index.ts";
 import { type AutoConfigResult, type NodeOptions, type RunningClient, type RunningNode, runAutoConfig, type StopReason, startAgent } from "../roles/index.ts";
 import type { MembershipState } from "./membership.ts";
 import { buildConfigOverride, isConfiguredToJoin } from "./override.ts";
 
 export interface RestartableAgentOptions extends Omit<NodeOptions, "config" | "readConfig" | "orchestrator" | "identity"> {
   /** Re-reads the configuration files and flags. Throws `config` if they are invalid. */
-  readonly readConfig: (override: Override | undefined) => Promise<RuntimeConfig>;
+  readonly readConfig: (override: ConfigOverride | undefined) => Promise<RuntimeConfig>;
   /** The environment, from which `auto_config` can read its intro token. */
   readonly environment?: { readonly env: Readonly<Record<string, string | undefined>> };
 }
@@ -110,10 +110,10 @@ export class RestartableAgent implements AsyncDisposable {
       await this.#startAgent(change.state);
     } catch (error) {
       const { logger } = this.#options.platform.log;
-      logger.error("Failed to start in the new role; reverting", { error: messageOf(error) });
+      logger.error("Failed to start in the new role; reverting", { error: getErrorMessage(error) });
       await change.undo?.().catch((failure: unknown) => {
-        passBugs(failure);
-        logger.error("Failed to revert the data directory", { error: messageOf(failure) });
+        crashOnBug(failure);
+        logger.error("Failed to revert the data directory", { error: getErrorMessage(failure) });
       });
       await this.#startAgent(before);
       throw error;

@@ -1,7 +1,7 @@
 import { type Logger, type Platform, pause } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
-import type { Admission, Admitted, AssignedNode } from "../../model/index.ts";
+import type { NodeAdmissionRequest, NodeAdmissionResult, AssignedNode } from "../../model/index.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
 import { AssignmentWatcher } from "./assignment-watcher.ts";
 import { ADMISSION_RETRY_MS, REJECTED_RETRY_MS } from "./limits.ts";
@@ -14,9 +14,9 @@ export interface NodeSessionOptions {
   /** The `ip:port` at which this node accepts join requests; empty on workers. */
   readonly managerAddress: string;
   /** The initial availability, used only if the node is new. */
-  readonly availability: Admission["availability"];
+  readonly availability: NodeAdmissionRequest["availability"];
   /** Called when the cluster has admitted this node. */
-  readonly onAdmitted: (admitted: Admitted, work: AssignmentWatcher) => void;
+  readonly onAdmitted: (admitted: NodeAdmissionResult, work: AssignmentWatcher) => void;
   readonly onRefused: (reason: string) => void;
   /** The ID that this agent's node had before this session, or an unused ID if it is unknown. */
   readonly previousNodeId: string;
@@ -43,7 +43,7 @@ export class NodeSession implements AsyncDisposable {
   constructor(options: NodeSessionOptions) {
     this.#options = options;
     this.#nodeId = options.previousNodeId;
-    this.#scope = new Scope((name, error) => options.logger.error("Task failed", { task: name, error: messageOf(error) }));
+    this.#scope = new Scope((name, error) => options.logger.error("Task failed", { task: name, error: getErrorMessage(error) }));
     this.#scope.spawn("node of the swarm", (signal) => this.#run(signal));
   }
 
@@ -90,7 +90,7 @@ export class NodeSession implements AsyncDisposable {
       if (!this.#isUnknown || signal.aborted) return;
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      logger.debug("Failed to check whether this node was removed", { error: messageOf(error) });
+      logger.debug("Failed to check whether this node was removed", { error: getErrorMessage(error) });
       return;
     }
     this.#nodeId = undefined;
@@ -98,7 +98,7 @@ export class NodeSession implements AsyncDisposable {
   }
 
   /** Retries admission until it succeeds. Returns `undefined` if the session ends first. */
-  async #requestAdmission(signal: AbortSignal): Promise<Admitted | undefined> {
+  async #requestAdmission(signal: AbortSignal): Promise<NodeAdmissionResult | undefined> {
     const { agent, platform, managerAddress, availability, onRefused, logger } = this.#options;
     const admission = {
       secret: "",
@@ -114,7 +114,7 @@ export class NodeSession implements AsyncDisposable {
         if (!("knownServers" in agent) || agent.knownServers() > 0) return await agent.ownBackend.call("Swarm.Admit", { admission, options: WRITE });
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
-        logger.debug("Node is not admitted yet", { error: messageOf(error) });
+        logger.debug("Node is not admitted yet", { error: getErrorMessage(error) });
         if (error.code === "permission-denied") {
           onRefused(error.message.replace(RPC_ERROR_PREFIXES, ""));
           retryMs = REJECTED_RETRY_MS;

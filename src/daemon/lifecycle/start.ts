@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { asSeenBy, isOfLogs, openEngineApi, readLogs } from "../../api/docker/index.ts";
+import { addLocalNetworkState, isLogsRequest, openEngineApi, readLogs } from "../../api/docker/index.ts";
 import { DataEncryption } from "../../cluster/storage/index.ts";
 import type { RealPlatform } from "../../lib/platform/index.ts";
 import { Scope } from "../../lib/util/scope.ts";
@@ -50,11 +50,11 @@ export async function startAgentProcess(options: AgentProcessOptions): Promise<A
       member === undefined ? undefined : handleLocalSwarmRequest(createSwarmService(member, getInitialAccessToken(request) || token), request),
     refine: async (request, response) => {
       if (concernsUnlockKey(request)) await member?.syncUnlockKey();
-      return member === undefined ? response : asSeenBy(createSwarmService(member), request, response);
+      return member === undefined ? response : addLocalNetworkState(createSwarmService(member), request, response);
     },
     needsNoToken: (request) => member !== undefined && isOpenWhileLocked(createSwarmService(member), request),
     logs: (request, { token, signal }) =>
-      member !== undefined && isOfLogs(request.method, request.path)
+      member !== undefined && isLogsRequest(request.method, request.path)
         ? readLogs(createSwarmService(member, token), request, { signal, clock: options.platform.clock })
         : undefined,
   };

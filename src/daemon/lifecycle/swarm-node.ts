@@ -3,12 +3,12 @@ import { Traffic } from "../../agent/network/proxy/index.ts";
 import type { LocalSwarm } from "../../api/docker/index.ts";
 import type { DataEncryption } from "../../cluster/storage/index.ts";
 import { type Clock, type Logger, pause, type Random, type RealPlatform } from "../../lib/platform/index.ts";
-import { inBackground } from "../../lib/util/background.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { runInBackground } from "../../lib/util/background.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { SerialQueue } from "../../lib/util/serial-queue.ts";
 import {
-  type Admitted,
+  type NodeAdmissionResult,
   type AssignedNode,
   type Backend,
   type ClusterEvent,
@@ -247,7 +247,7 @@ export class SwarmNode implements AsyncDisposable {
    * Resolves once the node is admitted. Rejects with `timeout`, or with `unavailable` if the agent
    * stops.
    */
-  admitted(): Promise<Admitted> {
+  admitted(): Promise<NodeAdmissionResult> {
     return this.#admission.wait();
   }
 
@@ -255,7 +255,7 @@ export class SwarmNode implements AsyncDisposable {
    * Like `admitted`, but also waits until the node's description is reported, unless the engine is
    * down.
    */
-  async settled(): Promise<Admitted> {
+  async settled(): Promise<NodeAdmissionResult> {
     const admitted = await this.admitted();
     const done = new AbortController();
     const described = this.#tasks?.described().then(() => done.abort());
@@ -266,7 +266,7 @@ export class SwarmNode implements AsyncDisposable {
 
   #attach(agent: RunningNode | RunningClient): Disposable {
     this.#admission.reset();
-    const scope = new Scope((name, error) => this.#logger.error("Task failed", { task: name, error: messageOf(error) }));
+    const scope = new Scope((name, error) => this.#logger.error("Task failed", { task: name, error: getErrorMessage(error) }));
     scope.spawn("certificate", (signal) => this.#credentials.runCertificateRenewal(agent, signal));
     const { platform, environment, engine, overlay, overlayError } = this.#deps;
     const autolock = this.#startAutolock(agent, scope);
@@ -297,14 +297,14 @@ export class SwarmNode implements AsyncDisposable {
         onRemoved: (nodeId) => {
           this.#logger.warn("This node was removed from the swarm; stopping its tasks");
           this.#traffic.forget();
-          inBackground(tasks.evict(nodeId), (error) => this.#logger.error("Failed to stop the tasks of this node", { error: messageOf(error) }));
+          runInBackground(tasks.evict(nodeId), (error) => this.#logger.error("Failed to stop the tasks of this node", { error: getErrorMessage(error) }));
         },
         onNode: (assigned) => this.#reconcileRole(assigned),
       }),
     );
     return {
       [Symbol.dispose]: () =>
-        inBackground(scope[Symbol.asyncDispose](), (error) => this.#logger.error("Failed to shut down cleanly", { error: messageOf(error) })),
+        runInBackground(scope[Symbol.asyncDispose](), (error) => this.#logger.error("Failed to shut down cleanly", { error: getErrorMessage(error) })),
     };
   }
 
@@ -324,9 +324,9 @@ export class SwarmNode implements AsyncDisposable {
    */
   #reconcileRole({ role, observedRole }: AssignedNode): void {
     if (role === this.#role || observedRole !== this.#role) return;
-    inBackground(
+    runInBackground(
       this.exclusively(() => this.#changeRole(role)),
-      (error) => this.#logger.error("Failed to change the role", { role, error: messageOf(error) }),
+      (error) => this.#logger.error("Failed to change the role", { role, error: getErrorMessage(error) }),
     );
   }
 
@@ -358,7 +358,7 @@ export class SwarmNode implements AsyncDisposable {
   }
 
   /** Persists the node ID and clears the bootstrap settings after admission. */
-  async #recordAdmission({ nodeId }: Admitted): Promise<void> {
+  async #recordAdmission({ nodeId }: NodeAdmissionResult): Promise<void> {
     const { membership } = this;
     if (membership === undefined || (!membership.founds && membership.nodeId === nodeId)) return;
     await this.#updateMembership({ founds: false, founding: undefined, nodeId });

@@ -1,9 +1,9 @@
-import type { SwarmPort } from "../../api/docker/index.ts";
+import type { SwarmNodeApi } from "../../api/docker/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Backend, EngineRequest, EngineResponse } from "../../model/index.ts";
 import { listNetworks } from "../../orchestrator/index.ts";
 import { withToken } from "../roles/index.ts";
-import { answered } from "./errors.ts";
+import { catchRequestErrors } from "./errors.ts";
 import { initSwarm } from "./init.ts";
 import { joinSwarm } from "./join.ts";
 import { leaveSwarm } from "./leave.ts";
@@ -17,9 +17,9 @@ const WRITE = { datacenter: "", token: "" } as const;
  * Creates the swarm service behind the Engine API. `token` authorizes its cluster requests; if it
  * is empty, the agent's own is used.
  */
-export function createSwarmService(node: SwarmNode, token = ""): SwarmPort {
+export function createSwarmService(node: SwarmNode, token = ""): SwarmNodeApi {
   const backend = (): Backend => withToken(node.agent.ownBackend, () => token || node.agent.tokens.forRequests);
-  const serialized = (run: () => Promise<EngineResponse>): Promise<EngineResponse> => answered(() => node.exclusively(run));
+  const serialized = (run: () => Promise<EngineResponse>): Promise<EngineResponse> => catchRequestErrors(() => node.exclusively(run));
   return {
     state: () => node.state(),
     callers: () => node.agent.callers,
@@ -38,7 +38,7 @@ export function createSwarmService(node: SwarmNode, token = ""): SwarmPort {
     unlock: (request) => serialized(() => unlockSwarm(node, request)),
     index: (table, wait) => waitForTableIndex(backend(), table, wait),
     logs: (of, options) => node.logs(of, { ...options, backend: backend() }),
-    programmed: async (networkId) => node.overlay?.programmed(networkId),
+    programmed: async (networkId) => node.overlay?.readProgrammedNetwork(networkId),
     onEvent: (listener) => node.onEvent(listener),
   };
 }

@@ -5,7 +5,7 @@ import type { Traffic, TrafficPath } from "../../agent/network/proxy/index.ts";
 import { startRunner } from "../../agent/tasks/index.ts";
 import { DEFAULT_DOCKER_HOST } from "../../lib/docker-client/index.ts";
 import { type Logger, pause, type RealPlatform } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { NodeDescription, TaskRow } from "../../model/index.ts";
@@ -76,7 +76,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
   const folder = getTaskDirectory(config, environment.userId);
   await platform.files.makeFolder(folder, { private: true });
   // Removing the package finds this node's containers and secrets by this ID.
-  await platform.privateFiles.write(join(folder, "swarm-node-id"), Buffer.from(nodeId), { mode: 0o600, uid: -1, gid: -1 }).catch(passBugs);
+  await platform.privateFiles.write(join(folder, "swarm-node-id"), Buffer.from(nodeId), { mode: 0o600, uid: -1, gid: -1 }).catch(crashOnBug);
   const registrations = new TaskRegistrations(agent, { clock: platform.clock, logger });
   overlay?.follow(scope, {
     nodeId,
@@ -127,7 +127,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     missingCapabilities: () => overlay?.missingCapabilities() ?? { overlay: { reason: options.overlayError ?? "" } },
     sharedNetworks: overlay && {
       nameServers,
-      getDriverSettings: (network) => overlay.settingsOf(network),
+      getDriverSettings: (network) => overlay.getEngineSettings(network),
       adopt: (listed) => overlay.adopt(listed),
       expect: (networkId, address) => overlay.expect(networkId, address),
       keepAddresses: (networkId, addresses) => overlay.keepAddresses(networkId, addresses),
@@ -151,7 +151,7 @@ export async function runTasks(scope: Scope, options: TaskRunnerOptions): Promis
     },
     async end() {
       ending = true;
-      overlay?.stopOffering();
+      overlay?.withdrawAttachable();
       await runner.removeAll();
       await registrations.keepOnly(new Set());
       await platform.files.remove(folder);

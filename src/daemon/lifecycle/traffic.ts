@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import type { TrafficOptions, TrafficPort } from "../../agent/network/proxy/index.ts";
+import type { TrafficOptions, TrafficClient } from "../../agent/network/proxy/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { RunningClient, RunningNode } from "../roles/index.ts";
 
@@ -16,6 +16,6 @@ export function getPublishOptions({ bindAddr, dataDir, engine }: RuntimeConfig):
 }
 
 /** Creates the client through which the load balancer fetches this node's routing changes. */
-export function createTrafficClient({ ownBackend }: RunningNode | RunningClient, nodeId: string): TrafficPort {
+export function createTrafficClient({ ownBackend }: RunningNode | RunningClient, nodeId: string): TrafficClient {
   return { nodeId, changes: async (request) => ownBackend.call("Swarm.Traffic", { ...request, nodeId, options: WRITE }) };
 }

@@ -1,5 +1,5 @@
 import { type AgentService, type LocalAgent, type RemoteExec, toAgentMember, UserEvents } from "../../agent/discovery/index.ts";
-import type { AgentPort } from "../../api/consul/index.ts";
+import type { AgentApi } from "../../api/consul/index.ts";
 import { type Gossip, type PoolMember, wanName } from "../../cluster/gossip/index.ts";
 import { type MetricsView, parseAddress } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
@@ -21,7 +21,7 @@ export function createAgentApi(
   agent: RunningNode | RunningClient,
   { config, platform, swarm }: NodeOptions,
   { local, remoteExec }: { readonly local: LocalAgent; readonly remoteExec: RemoteExec | undefined },
-): AgentPort & Pick<UserEvents, "receive"> {
+): AgentApi & Pick<UserEvents, "receive"> {
   const { name: nodeName, backend, pools } = agent;
   const events = new UserEvents({
     nodeName,

@@ -1,6 +1,6 @@
 import type { Counter, Metrics } from "../../lib/platform/index.ts";
-import { noting, type Soon } from "../../lib/util/later.ts";
-import type { Backend, MethodName, RequestOf, ResponseOf } from "../../model/index.ts";
+import { observeOutcome, type MaybeAsync } from "../../lib/util/later.ts";
+import type { Backend, MethodName, MethodRequest, MethodResponse } from "../../model/index.ts";
 
 /** The methods that Consul counts on the receiving agent, with their metric names. */
 const COUNTED_METHODS: readonly (readonly [method: MethodName, name: string])[] = [
@@ -41,11 +41,11 @@ export class ApiMetricsBackend implements Backend {
     );
   }
 
-  call<M extends MethodName>(method: M, request: RequestOf<M>, onCancel?: (cancel: () => void) => void): Soon<ResponseOf<M>> {
+  call<M extends MethodName>(method: M, request: MethodRequest<M>, onCancel?: (cancel: () => void) => void): MaybeAsync<MethodResponse<M>> {
     const counters = this.#meters.get(method);
     if (counters === undefined) return this.#inner.call(method, request, onCancel);
     counters.asked.add(1);
-    return noting(() => this.#inner.call(method, request, onCancel), { done: () => counters.answered.add(1), failed: () => counters.failed.add(1) });
+    return observeOutcome(() => this.#inner.call(method, request, onCancel), { done: () => counters.answered.add(1), failed: () => counters.failed.add(1) });
   }
 
   saveSnapshot: Backend["saveSnapshot"] = (request) => this.#inner.saveSnapshot(request);

@@ -3,7 +3,7 @@ import { splitJoinAddress } from "../../cluster/gossip/index.ts";
 import { Rpc, type SigningRequest } from "../../cluster/rpc/index.ts";
 import { createCsr, isCertificateExpired } from "../../lib/pki/index.ts";
 import { type Files, formatAddress, pause } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { decodeText } from "../../lib/util/text-file.ts";
 import type { Definition } from "../config/index.ts";
@@ -55,7 +55,7 @@ export async function runAutoConfig(options: AutoConfigOptions): Promise<AutoCon
         return result;
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
-        logger.error("Failed to get auto_config settings from server", { server: address, error: messageOf(error) });
+        logger.error("Failed to get auto_config settings from server", { server: address, error: getErrorMessage(error) });
       }
       if (ended.reason !== undefined) throw new StartupAbortedError(ended.reason);
     }
@@ -103,7 +103,7 @@ async function resolveServerAddresses({ config, platform }: AutoConfigOptions): 
     try {
       return (await platform.network.resolve(host)).map((ip) => formatAddress(ip, port));
     } catch (error) {
-      logger.warn("Failed to resolve server address", { server: text, error: messageOf(error) });
+      logger.warn("Failed to resolve server address", { server: text, error: getErrorMessage(error) });
       return [];
     }
   });

@@ -1,9 +1,9 @@
 import type { CertificateSigner, Rpc, SignedCertificate, SigningRequest } from "../../cluster/rpc/index.ts";
 import { type IssueRequest, signCsr } from "../../lib/pki/index.ts";
 import type { Clock, TlsPeer } from "../../lib/platform/index.ts";
-import { inBackground } from "../../lib/util/background.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
-import { agentAuthorityOf, type ClusterRow, type NodeRole, trustedAuthorities } from "../../model/index.ts";
+import { runInBackground } from "../../lib/util/background.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
+import { getAgentCa, type ClusterRow, type NodeRole, getTrustedCaCertificates } from "../../model/index.ts";
 import { type StateStore, type SwarmView, WatchSet } from "../../server/state/index.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { type AgentSecurity, SWARM_DOMAIN } from "./agent-security.ts";
@@ -71,7 +71,7 @@ export function createCertificateSigner(options: SignerOptions): CertificateSign
     if (introduction !== undefined) {
       const settings = await getAutoConfigSettings(options, introduction, caller);
       const fields = buildIssueRequest({ agentId, role: "worker", domain, ...getIssuanceSettings(cluster), datacenter, now: clock.wall() });
-      return { ...toSignedCertificate(cluster, await signCsr(agentAuthorityOf(cluster), request, fields), authorities()), settings };
+      return { ...toSignedCertificate(cluster, await signCsr(getAgentCa(cluster), request, fields), authorities()), settings };
     }
     const node = [...nodes.entries()].map(([, row]) => row).find((row) => row.agentId === caller?.name);
     const isSwarmNode = node !== undefined && caller?.fault === undefined && node.agentId === agentId;
@@ -79,7 +79,7 @@ export function createCertificateSigner(options: SignerOptions): CertificateSign
       throw new KvorumError("permission-denied", "No certificates are given to clients here (auto_encrypt.allow_tls)");
     const fields = isSwarmNode ? { agentId, role: node.spec.Role, domain: SWARM_DOMAIN } : { agentId, role: "worker" as const, domain };
     const certificate = await signCsr(
-      agentAuthorityOf(cluster),
+      getAgentCa(cluster),
       request,
       buildIssueRequest({ ...fields, ...getIssuanceSettings(cluster), datacenter, now: clock.wall() }),
     );
@@ -89,7 +89,7 @@ export function createCertificateSigner(options: SignerOptions): CertificateSign
 
 /** Returns the certificate chain that an agent presents and the CAs that it should trust. */
 export function toSignedCertificate(cluster: ClusterRow, certificate: string, others: readonly string[] = []): SignedCertificate {
-  return { certificate: certificate + (cluster.rotation?.crossSigned ?? ""), authorities: [...new Set([...trustedAuthorities(cluster), ...others])] };
+  return { certificate: certificate + (cluster.rotation?.crossSigned ?? ""), authorities: [...new Set([...getTrustedCaCertificates(cluster), ...others])] };
 }
 
 /**
@@ -158,7 +158,7 @@ export function serveCertificateRequests({ config, platform, rpc, security, stat
     subscription = watch.wait(update);
     const { cluster } = state.swarm.view();
     if (cluster !== undefined)
-      inBackground(security.trust(trustedAuthorities(cluster)), (error) => logger.warn("Failed to trust the cluster's CA", { error: messageOf(error) }));
+      runInBackground(security.trust(getTrustedCaCertificates(cluster)), (error) => logger.warn("Failed to trust the cluster's CA", { error: getErrorMessage(error) }));
   };
   update();
   return { [Symbol.dispose]: () => subscription?.[Symbol.dispose]() };

@@ -1,7 +1,7 @@
 import { Rpc } from "../../cluster/rpc/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
-import { oneAtATime } from "../../lib/util/one-at-a-time.ts";
+import { coalesceRuns } from "../../lib/util/coalesce-runs.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { Backend } from "../../model/index.ts";
 import { buildCallerPolicy } from "./access/caller-policy.ts";
@@ -30,7 +30,7 @@ import { ShutdownController } from "./shutdown.ts";
 export async function startClient(options: NodeOptions): Promise<RunningClient> {
   const { config, platform } = options;
   const logger = platform.log.logger.named("client");
-  const scope = new Scope((name, error) => logger.error("Task failed", { task: name, error: messageOf(error) }));
+  const scope = new Scope((name, error) => logger.error("Task failed", { task: name, error: getErrorMessage(error) }));
   const stopping = new ShutdownController(scope, platform.log.logger);
   stopping.listen(platform.signals, config);
   try {
@@ -69,7 +69,7 @@ export async function startClient(options: NodeOptions): Promise<RunningClient> 
     logger.info("Client started", { id, name: config.nodeName, address: pools.lan.address });
     return client;
   } catch (error) {
-    throw await stopping.failed(error);
+    throw await stopping.cleanUpFailedStart(error);
   }
 }
 
@@ -165,7 +165,7 @@ function createRunningClient(
       await leavePools(pools);
       stopping.begin("left");
     },
-    reload: oneAtATime(() => reload(options, { live, security, interfaces })),
+    reload: coalesceRuns(() => reload(options, { live, security, interfaces })),
     stopped: stopping.stopped,
     [Symbol.asyncDispose]: () => stopping.stop("asked"),
   };

@@ -1,6 +1,6 @@
 import type { Credentials, HttpsOptions } from "../../api/consul/index.ts";
 import type { Files, TlsIdentity } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { decodeAsciiText } from "../../lib/util/text-file.ts";
 import type { InterfaceTls, RuntimeConfig } from "../config/index.ts";
 
@@ -76,7 +76,7 @@ async function readPemFile(key: string, path: string, files: Files): Promise<Buf
   try {
     content = await files.read(path);
   } catch (error) {
-    throw new KvorumError("config", `${key}: ${messageOf(error)}`, { cause: error });
+    throw new KvorumError("config", `${key}: ${getErrorMessage(error)}`, { cause: error });
   }
   if (content === undefined) throw new KvorumError("config", `${key}: open ${path}: no such file or directory`);
   const text = decodeAsciiText(content, path);

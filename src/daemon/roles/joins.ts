@@ -1,5 +1,5 @@
 import type { Platform } from "../../lib/platform/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import { floodJoin } from "./flood-join.ts";
@@ -53,7 +53,7 @@ export async function startJoins({ config, platform, pools, scope, giveUp }: Sta
       try {
         await retryJoinLoop(plan, signal);
       } catch (error) {
-        logger.error("Max join retry exhausted, exiting", { error: messageOf(error) });
+        logger.error("Max join retry exhausted, exiting", { error: getErrorMessage(error) });
         giveUp();
       }
     });

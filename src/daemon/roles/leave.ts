@@ -1,6 +1,6 @@
 import type { Configuration, RaftNode, RaftStatus } from "../../cluster/raft/index.ts";
 import type { Clock, Logger } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { Backend } from "../../model/index.ts";
 import { LEAVE_STEP_MS } from "./limits.ts";
 import type { Pools } from "./options.ts";
@@ -28,7 +28,7 @@ export async function leaveAsServer({ raft, backend, pools, clock, logger, handO
     try {
       await withTimeout(clock, LEAVE_STEP_MS, run());
     } catch (error) {
-      logger.warn(`${what} while leaving`, { error: messageOf(error) });
+      logger.warn(`${what} while leaving`, { error: getErrorMessage(error) });
     }
   };
   await step("Failed to transfer leadership", handOver);

@@ -33,7 +33,7 @@ export class LiveSettings {
     const { log, telemetry, limits, nodeMeta, dataKeyFile, agent } = fresh;
     this.#platform.setLogLevel?.(log.level);
     this.#platform.setMetricRules?.({ passByDefault: telemetry.filterDefault, rules: telemetry.prefixFilter });
-    this.#bucket.change(getRpcRate(fresh));
+    this.#bucket.setRate(getRpcRate(fresh));
     this.#rpc.limitConnections(limits.rpcMaxConnsPerClient);
     const now = this.#config;
     this.#config = {

@@ -2,8 +2,8 @@ import { type PoolMember, parseServerTags, wanName } from "../../cluster/gossip/
 import { type Clock, formatAddress } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
-import { perObject } from "../../lib/util/per-object.ts";
-import type { Happening } from "../../model/index.ts";
+import { memoizeByObject } from "../../lib/util/memoize.ts";
+import type { JournalPayload } from "../../model/index.ts";
 import type { MemberSource, PoolAgent, Suspicion } from "../../server/index.ts";
 import { MEMBERS_CACHE_TTL_MS } from "./limits.ts";
 import type { Pools } from "./options.ts";
@@ -30,7 +30,7 @@ export class PoolAgents implements MemberSource {
     this.#pools = pools;
     this.#datacenter = datacenter;
     this.#clock = clock;
-    this.#convertCached = perObject((member) => ({ agent: toPoolAgent(member, datacenter, 0) }));
+    this.#convertCached = memoizeByObject((member) => ({ agent: toPoolAgent(member, datacenter, 0) }));
     pools.lan.onMember(() => {
       this.#list = undefined;
     });
@@ -60,7 +60,7 @@ export class PoolAgents implements MemberSource {
     return this.#pools.lan.onSuspicion(() => listener());
   }
 
-  onNews(listener: (news: Happening) => void): Disposable {
+  onNews(listener: (news: JournalPayload) => void): Disposable {
     const { lan } = this.#pools;
     const members = lan.onMember(({ change, member }) => {
       if (change !== "update") listener({ kind: "member", node: member.name, change: change === "reap" ? "forgotten" : change });

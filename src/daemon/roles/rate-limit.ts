@@ -1,8 +1,8 @@
 import type { Counter, Metrics } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { Soon } from "../../lib/util/later.ts";
+import type { MaybeAsync } from "../../lib/util/later.ts";
 import type { TokenBucket } from "../../lib/util/token-bucket.ts";
-import type { Backend, MethodName, RequestOf, ResponseOf, Streams } from "../../model/index.ts";
+import type { Backend, MethodName, MethodRequest, MethodResponse, Streams } from "../../model/index.ts";
 
 interface CallMeters {
   readonly calls: Counter;
@@ -28,7 +28,7 @@ export class RateLimitedBackend implements Backend {
     };
   }
 
-  call<M extends MethodName>(method: M, request: RequestOf<M>, onCancel?: (cancel: () => void) => void): Soon<ResponseOf<M>> {
+  call<M extends MethodName>(method: M, request: MethodRequest<M>, onCancel?: (cancel: () => void) => void): MaybeAsync<MethodResponse<M>> {
     return this.#tryAcquire() ? this.#backend.call(method, request, onCancel) : rejectRateLimited();
   }
 

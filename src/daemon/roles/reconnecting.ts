@@ -1,7 +1,7 @@
 import type { Gossip } from "../../cluster/gossip/index.ts";
 import type { RaftNode } from "../../cluster/raft/index.ts";
 import type { Rpc } from "../../cluster/rpc/index.ts";
-import { type Clock, formatAddress, parseAddress, untilAligned } from "../../lib/platform/index.ts";
+import { type Clock, formatAddress, parseAddress, msUntilNextPeriod } from "../../lib/platform/index.ts";
 import { RECONNECT_MS } from "./limits.ts";
 import type { PoolAgents } from "./pool-agents.ts";
 
@@ -39,7 +39,7 @@ export function rejoinConnectedServers({ lan, agents, rpc, raft, clock }: Reconn
     const joined = addresses.length === 0 || lan.stopped ? Promise.resolve() : lan.join(addresses).then(() => undefined);
     joined
       .finally(() => {
-        if (!stopped) timer = clock.after(untilAligned(clock.now(), RECONNECT_MS), rejoin);
+        if (!stopped) timer = clock.after(msUntilNextPeriod(clock.now(), RECONNECT_MS), rejoin);
       })
       .catch(() => undefined); // join never rejects
   };

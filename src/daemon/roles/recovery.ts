@@ -1,7 +1,7 @@
 import { join } from "node:path";
 import { type Configuration, type RaftStorage, recoverRaft, type ServerEntry, type StoredRaft } from "../../cluster/raft/index.ts";
 import { DataEncryption, deletePeersFile, loadLevelDb, openDataDirectory, openLevel, readPeersFile, toRaftConfiguration } from "../../cluster/storage/index.ts";
-import { asOwnerOf, type Platform } from "../../lib/platform/index.ts";
+import { runAsDirectoryOwner, type Platform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { StateHub } from "../../server/index.ts";
@@ -104,7 +104,7 @@ async function withRecoveryContext(options: RecoveryOptions, run: (found: Recove
   const raftDirectory = join(folder, "raft");
   if ((await platform.files.list(raftDirectory)).length === 0) throw new KvorumError("conflict", `Cannot recover from "${folder}": this server has no log`);
   await loadLevelDb(); // The owner may be unable to read this installation.
-  return asOwnerOf(raftDirectory, open);
+  return runAsDirectoryOwner(raftDirectory, open);
 }
 
 function buildPlan(id: ServerEntry["id"], stored: StoredRaft, { folder, address }: RecoveryOptions): RecoveryPlan {

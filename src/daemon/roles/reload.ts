@@ -1,5 +1,5 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { restartNeeded } from "../config/index.ts";
+import { getKeysRequiringRestart } from "../config/index.ts";
 import type { AgentSecurity } from "./agent-security.ts";
 import type { AgentComponents } from "./components.ts";
 import { dnsSettings } from "./dns.ts";
@@ -52,7 +52,7 @@ async function applyConfig({ config, readConfig, platform, onReload, encryption 
   const errors = (await interfaces?.local.configure(getConfiguredDefinitions(fresh))) ?? [];
   await interfaces?.watches?.configure(watches);
   interfaces?.dns?.configure(dnsSettings(fresh));
-  const pendingRestart = restartNeeded(config.merged, fresh.merged);
+  const pendingRestart = getKeysRequiringRestart(config.merged, fresh.merged);
   if (pendingRestart.length > 0) logger.warn("Changed settings take effect at the next start", { settings: pendingRestart.join(", ") });
   logger.info("Configuration reloaded", { level: fresh.log.level });
   if (errors.length > 0) throw new KvorumError("config", `Failed reloading services and checks: ${errors.map(({ message }) => message).join("; ")}`);

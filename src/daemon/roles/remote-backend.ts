@@ -1,7 +1,7 @@
 import { ConnectionLostError, type Rpc } from "../../cluster/rpc/index.ts";
 import type { Platform } from "../../lib/platform/index.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import { type Backend, METHODS, type MethodName, type ReadOptions, type RequestOf, type ResponseOf, type Streams } from "../../model/index.ts";
+import { type Backend, METHODS, type MethodName, type ReadOptions, type MethodRequest, type MethodResponse, type Streams } from "../../model/index.ts";
 import { MAX_QUERY_WAIT_MS } from "../../server/index.ts";
 import { PAUSE_BETWEEN_ROUNDS_MS } from "./limits.ts";
 import type { KnownServer, ServerList } from "./server-list.ts";
@@ -44,7 +44,7 @@ export class RemoteBackend implements Backend {
     this.#options = options;
   }
 
-  call<M extends MethodName>(method: M, request: RequestOf<M>, onCancel?: (cancel: () => void) => void): Promise<ResponseOf<M>> {
+  call<M extends MethodName>(method: M, request: MethodRequest<M>, onCancel?: (cancel: () => void) => void): Promise<MethodResponse<M>> {
     const { rpc, datacenter, platform } = this.#options;
     const began = platform.clock.now();
     let gone = false;
@@ -54,12 +54,12 @@ export class RemoteBackend implements Backend {
       stop?.();
     });
     return this.#callWithRetries({ isIdempotent: METHODS[method].looks, gone: () => gone }, ({ address }) => {
-      const asked = this.#withRemainingWait(request, platform.clock.now() - began);
+      const adjusted = this.#withRemainingWait(request, platform.clock.now() - began);
       const registerCancel = (cancel: () => void): void => {
         stop = cancel;
         if (gone) cancel();
       };
-      return rpc.call({ address, datacenter }, method, asked.request, { waitMs: asked.waitMs, onCancel: registerCancel });
+      return rpc.call({ address, datacenter }, method, adjusted.request, { waitMs: adjusted.waitMs, onCancel: registerCancel });
     });
   }
 
@@ -98,7 +98,7 @@ export class RemoteBackend implements Backend {
         const unsent = error.code === "unavailable";
         const broken = error instanceof ConnectionLostError;
         if (call.gone()) throw error;
-        if (unsent || broken || error.code === "no-leader") servers.failed(server);
+        if (unsent || broken || error.code === "no-leader") servers.markFailed(server);
         const now = platform.clock.now();
         // A blocking query may have waited a long time before its server failed.
         if (failingSince === undefined || now - began > holdMs) failingSince = now - began > holdMs ? now : began;
@@ -120,7 +120,7 @@ export class RemoteBackend implements Backend {
   }
 
   /** Reduces a retried blocking query's wait by the time already spent. */
-  #withRemainingWait<M extends MethodName>(request: RequestOf<M>, elapsedMs: number): { readonly request: RequestOf<M>; readonly waitMs: number } {
+  #withRemainingWait<M extends MethodName>(request: MethodRequest<M>, elapsedMs: number): { readonly request: MethodRequest<M>; readonly waitMs: number } {
     const { options } = request as { readonly options?: Partial<ReadOptions> };
     if (options?.minIndex === undefined || options.minIndex === 0 || options.maxWaitMs === undefined) return { request, waitMs: 0 };
     const wanted = options.maxWaitMs === 0 ? this.#options.defaultWaitMs : Math.min(MAX_QUERY_WAIT_MS, options.maxWaitMs);

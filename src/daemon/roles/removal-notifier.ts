@@ -1,11 +1,11 @@
 import type { LocalAgent } from "../../agent/discovery/index.ts";
 import type { PoolEvent } from "../../cluster/gossip/index.ts";
 import type { Logger } from "../../lib/platform/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { isJsonObject, writeJson } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
-import type { Soon } from "../../lib/util/later.ts";
-import type { Backend, RequestOf } from "../../model/index.ts";
+import type { MaybeAsync } from "../../lib/util/later.ts";
+import type { Backend, MethodRequest } from "../../model/index.ts";
 
 /**
  * The gossip event that notifies an agent that one of its services or checks was removed from the
@@ -40,20 +40,20 @@ export class RemovalNotifier implements Backend {
   call: Backend["call"] = (method, request, onCancel) => {
     const response = this.#inner.call(method, request, onCancel);
     // TypeScript does not narrow the request along with the method.
-    if (method === "Catalog.Deregister") return this.#notifyAfter(response, [request as RequestOf<"Catalog.Deregister">]);
-    return method === "Txn.Apply" ? this.#notifyAfter(response, getTxnRemovals(request as RequestOf<"Txn.Apply">)) : response;
+    if (method === "Catalog.Deregister") return this.#notifyAfter(response, [request as MethodRequest<"Catalog.Deregister">]);
+    return method === "Txn.Apply" ? this.#notifyAfter(response, getTxnRemovals(request as MethodRequest<"Txn.Apply">)) : response;
   };
 
   saveSnapshot: Backend["saveSnapshot"] = (request) => this.#inner.saveSnapshot(request);
   restoreSnapshot: Backend["restoreSnapshot"] = (request) => this.#inner.restoreSnapshot(request);
 
-  async #notifyAfter<T>(response: Soon<T>, removals: readonly RequestOf<"Catalog.Deregister">[]): Promise<T> {
+  async #notifyAfter<T>(response: MaybeAsync<T>, removals: readonly MethodRequest<"Catalog.Deregister">[]): Promise<T> {
     const value = await response;
     for (const removal of removals) await this.#notifyOwner(removal);
     return value;
   }
 
-  async #notifyOwner({ node, serviceId, checkId, options }: RequestOf<"Catalog.Deregister">): Promise<void> {
+  async #notifyOwner({ node, serviceId, checkId, options }: MethodRequest<"Catalog.Deregister">): Promise<void> {
     if (serviceId === "" && checkId === "") return;
     const { nodeName, local } = this.#own;
     if (node.toLowerCase() === nodeName.toLowerCase() && options.datacenter === "") {
@@ -65,7 +65,7 @@ export class RemovalNotifier implements Backend {
       await this.#inner.call("Event.Fire", { name: REMOVED_EVENT, payload, options });
     } catch (error) {
       // The removal still holds, and the owner learns of it at its next full sync.
-      this.#logger.warn("Failed to announce a catalog removal", { node, service: serviceId, check: checkId, error: messageOf(error) });
+      this.#logger.warn("Failed to announce a catalog removal", { node, service: serviceId, check: checkId, error: getErrorMessage(error) });
     }
   }
 }
@@ -74,7 +74,7 @@ export class RemovalNotifier implements Backend {
  * Returns the removals in a transaction. If it was rolled back, the owner only makes an unnecessary
  * check.
  */
-function getTxnRemovals({ ops, options }: RequestOf<"Txn.Apply">): readonly RequestOf<"Catalog.Deregister">[] {
+function getTxnRemovals({ ops, options }: MethodRequest<"Txn.Apply">): readonly MethodRequest<"Catalog.Deregister">[] {
   return ops.flatMap((op) => {
     if ((op.kind !== "service" && op.kind !== "check") || (op.verb !== "delete" && op.verb !== "delete-cas")) return [];
     return op.kind === "service"

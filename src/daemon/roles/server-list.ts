@@ -45,7 +45,7 @@ export class ServerList {
   }
 
   /** Moves a failed server to the end of the list. */
-  failed({ name }: KnownServer): void {
+  markFailed({ name }: KnownServer): void {
     const at = this.#servers.findIndex((server) => server.name === name);
     if (at >= 0) this.#servers.push(...this.#servers.splice(at, 1));
   }

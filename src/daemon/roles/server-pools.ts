@@ -1,22 +1,22 @@
 import { broadcastUserEvent, queryKeyring } from "../../agent/discovery/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
-import type { KeyringAnswer, RequestOf } from "../../model/index.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
+import type { KeyringPoolResponse, MethodRequest } from "../../model/index.ts";
 import type { GossipPoolService } from "../../server/index.ts";
 import type { Datacenters } from "./datacenters.ts";
 import type { Pools } from "./options.ts";
 
 /** Creates the gossip operations that a server's RPC endpoints use. */
 export function createServerPools(pools: Pools, datacenters: Datacenters, datacenter: string): GossipPoolService {
-  const queryLocal = async (request: KeyringRequest): Promise<readonly KeyringAnswer[]> => {
+  const queryLocal = async (request: KeyringRequest): Promise<readonly KeyringPoolResponse[]> => {
     const lan = queryKeyring(pools.lan, { ...request, wan: false, datacenter });
     const wan = request.localOnly || pools.wan === undefined ? [] : [queryKeyring(pools.wan, { ...request, wan: true, datacenter })];
     return Promise.all([...wan, lan]);
   };
-  const queryRemote = async (name: string, request: KeyringRequest): Promise<readonly KeyringAnswer[]> => {
+  const queryRemote = async (name: string, request: KeyringRequest): Promise<readonly KeyringPoolResponse[]> => {
     try {
       return await datacenters.of(name).call("Operator.Keyring", { ...request, localOnly: true, options: { ...request.options, datacenter: name } });
     } catch (error) {
-      return [{ wan: false, datacenter: name, segment: "", messages: {}, keys: {}, primaryKeys: {}, nodes: 0, error: messageOf(error) }];
+      return [{ wan: false, datacenter: name, segment: "", messages: {}, keys: {}, primaryKeys: {}, nodes: 0, error: getErrorMessage(error) }];
     }
   };
   return {
@@ -30,4 +30,4 @@ export function createServerPools(pools: Pools, datacenters: Datacenters, datace
   };
 }
 
-type KeyringRequest = Pick<RequestOf<"Operator.Keyring">, "operation" | "key" | "relayFactor" | "localOnly" | "options">;
+type KeyringRequest = Pick<MethodRequest<"Operator.Keyring">, "operation" | "key" | "relayFactor" | "localOnly" | "options">;

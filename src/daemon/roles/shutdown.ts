@@ -1,6 +1,6 @@
 import type { Logger, Signals } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { RuntimeConfig } from "../config/index.ts";
 import type { NodeOptions, StopReason } from "./options.ts";
@@ -32,8 +32,8 @@ export class ShutdownController {
   /** Starts the shutdown without waiting for it. Await `stopped` for completion. */
   begin(reason: StopReason): void {
     this.stop(reason).catch((error: unknown) => {
-      passBugs(error);
-      this.#logger.error("Failed to shut down cleanly", { error: messageOf(error) });
+      crashOnBug(error);
+      this.#logger.error("Failed to shut down cleanly", { error: getErrorMessage(error) });
     });
   }
 
@@ -67,7 +67,7 @@ export class ShutdownController {
   }
 
   /** Cleans up after a failed start and returns the error to report. */
-  async failed(error: unknown): Promise<unknown> {
+  async cleanUpFailedStart(error: unknown): Promise<unknown> {
     await this.stop("asked");
     return this.#startupAbort ?? error;
   }
@@ -78,8 +78,8 @@ export class ShutdownController {
       return;
     }
     this.#hooks.reload().catch((error: unknown) => {
-      passBugs(error);
-      this.#logger.error("Cannot reload the configuration", { error: messageOf(error) });
+      crashOnBug(error);
+      this.#logger.error("Cannot reload the configuration", { error: getErrorMessage(error) });
     });
   }
 
@@ -104,11 +104,11 @@ export class ShutdownController {
     const left = beforeStop === undefined ? departIfConfigured() : beforeStop("signal").then(departIfConfigured);
     left
       .catch((error: unknown) => {
-        passBugs(error);
-        this.#logger.warn("Failed to leave the cluster", { error: messageOf(error) });
+        crashOnBug(error);
+        this.#logger.warn("Failed to leave the cluster", { error: getErrorMessage(error) });
       })
       .finally(() => this.begin(reason))
-      .catch(messageOf);
+      .catch(getErrorMessage);
     return "more";
   }
 }

@@ -3,8 +3,8 @@ import { type PoolMember, parseServerTags } from "../../cluster/gossip/index.ts"
 import { type RaftNode, startRaft } from "../../cluster/raft/index.ts";
 import { Rpc } from "../../cluster/rpc/index.ts";
 import { DataEncryption, deletePeersFile } from "../../cluster/storage/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
-import { oneAtATime } from "../../lib/util/one-at-a-time.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
+import { coalesceRuns } from "../../lib/util/coalesce-runs.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import { createAuthMethods } from "../../server/auth-methods/index.ts";
 import { createServer, type Server, type ServerSettings, StateHub } from "../../server/index.ts";
@@ -65,7 +65,7 @@ export async function startAgent(options: NodeOptions): Promise<RunningNode | Ru
 export async function startNode(options: NodeOptions): Promise<RunningNode> {
   const { config, platform, encryption } = options;
   const logger = platform.log.logger;
-  const scope = new Scope((name, error) => logger.error("Task failed", { task: name, error: messageOf(error) }));
+  const scope = new Scope((name, error) => logger.error("Task failed", { task: name, error: getErrorMessage(error) }));
   const stopping = new ShutdownController(scope, logger);
   stopping.listen(platform.signals, config);
   try {
@@ -116,7 +116,7 @@ export async function startNode(options: NodeOptions): Promise<RunningNode> {
     logger.named("server").info("Server started", { id, name: config.nodeName, address: rpc.address });
     return node;
   } catch (error) {
-    throw await stopping.failed(error);
+    throw await stopping.cleanUpFailedStart(error);
   }
 }
 
@@ -229,7 +229,7 @@ async function startRaftNode(
     snapshotEntries: config.raft.snapshotThreshold,
     tailEntries: config.raft.trailingLogs,
     onDiskFailure: (error) => {
-      logger.error("The disk failed, stopping this server", { error: messageOf(error) });
+      logger.error("The disk failed, stopping this server", { error: getErrorMessage(error) });
       stopping.begin("disk");
     },
   });
@@ -269,7 +269,7 @@ async function handOver(server: Server, { platform }: NodeOptions): Promise<void
   try {
     await server.handOver();
   } catch (error) {
-    platform.log.logger.named("server").warn("Failed to transfer leadership", { error: messageOf(error) });
+    platform.log.logger.named("server").warn("Failed to transfer leadership", { error: getErrorMessage(error) });
   }
 }
 
@@ -336,7 +336,7 @@ function createRunningNode(options: NodeOptions, components: ServerComponents): 
       await depart();
       stopping.begin("left");
     },
-    reload: oneAtATime(() => reload(options, { live, security, interfaces })),
+    reload: coalesceRuns(() => reload(options, { live, security, interfaces })),
     stopped: stopping.stopped,
     [Symbol.asyncDispose]: () => stopping.stop("asked"),
   };

@@ -2,7 +2,7 @@ import type { Agent, ClientRequest, IncomingMessage } from "node:http";
 import { request } from "node:http";
 import { pipeline } from "node:stream/promises";
 import { collectBytes } from "../util/byte-collector.ts";
-import { KvorumError, messageOf } from "../util/errors.ts";
+import { KvorumError, getErrorMessage } from "../util/errors.ts";
 import { type JsonObject, writeJson } from "../util/json.ts";
 import type { EngineAddress } from "./address.ts";
 import { RESPONSE_MAX_BYTES } from "./limits.ts";
@@ -55,7 +55,7 @@ export async function readResponseBody(message: IncomingMessage): Promise<Buffer
 }
 
 export function createUnreachableError(to: EngineAddress, error: unknown): KvorumError {
-  return new KvorumError("unavailable", `Cannot reach the Docker Engine at ${to.socketPath ?? to.url}: ${messageOf(error)}`, { cause: error });
+  return new KvorumError("unavailable", `Cannot reach the Docker Engine at ${to.socketPath ?? to.url}: ${getErrorMessage(error)}`, { cause: error });
 }
 
 function bodyHeaders(body: Body | undefined): Readonly<Record<string, string>> {

@@ -72,8 +72,8 @@ export async function createRequest(): Promise<CertificateRequest> {
 export async function sign(ca: CertificateAuthority, text: string, request: IssueRequest): Promise<string> {
   let publicKey: webcrypto.CryptoKey | undefined;
   try {
-    const asked = new Pkcs10CertificateRequest(text);
-    if (await asked.verify()) publicKey = await asked.publicKey.export();
+    const csr = new Pkcs10CertificateRequest(text);
+    if (await csr.verify()) publicKey = await csr.publicKey.export();
   } catch (error) {
     throw new KvorumError("bad-request", "Failed to parse the certificate request", { cause: error });
   }

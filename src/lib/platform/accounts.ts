@@ -1,14 +1,14 @@
 import { readFile } from "node:fs/promises";
 import { BadRequestError } from "../util/errors.ts";
-import type { Account, Accounts } from "./outside-ports.ts";
+import type { Account, Accounts } from "./host-interfaces.ts";
 
-/** Users and groups of this machine, as its files name them. */
+/** Looks up local users and groups in /etc/passwd and /etc/group. */
 export class RealAccounts implements Accounts {
   async ownNames(): Promise<readonly string[] | undefined> {
     const [uid, gid] = [String(process.getuid?.()), String(process.getgid?.())];
     if (uid === "0") return undefined;
     const aliases = async (path: string, id: string): Promise<readonly string[]> => {
-      const entries = (await linesOf(path)).filter((fields) => fields[2] === id);
+      const entries = (await readEntries(path)).filter((fields) => fields[2] === id);
       return [id, ...entries.map(([name = ""]) => name)];
     };
     const [users, groups] = await Promise.all([aliases("/etc/passwd", uid), aliases("/etc/group", gid)]);
@@ -16,13 +16,13 @@ export class RealAccounts implements Accounts {
   }
 
   async find(user: string, groups: readonly string[]): Promise<Account> {
-    const [users, all] = await Promise.all(["/etc/passwd", "/etc/group"].map(linesOf));
+    const [users, all] = await Promise.all(["/etc/passwd", "/etc/group"].map(readEntries));
     const [name = "", groupName] = user.split(/:(.*)/s);
     const known = users?.find((fields) => fields[0] === name) ?? users?.find((fields) => fields[2] === name);
-    const uid = known === undefined ? numberOf(name, "user", "passwd") : Number(known[2]);
+    const uid = known === undefined ? parseNumericId(name, "user", "passwd") : Number(known[2]);
     const groupId = (group: string): number => {
       const found = all?.find((fields) => fields[0] === group);
-      return found === undefined ? numberOf(group, "group", "group") : Number(found[2]);
+      return found === undefined ? parseNumericId(group, "group", "group") : Number(found[2]);
     };
     const own = all?.filter((fields) => known !== undefined && (fields[3] ?? "").split(",").includes(known[0] ?? "")).map((fields) => Number(fields[2])) ?? [];
     return {
@@ -41,13 +41,14 @@ function defaultGroup(uid: number): number {
   return uid === process.getuid?.() ? (process.getgid?.() ?? nogroup) : nogroup;
 }
 
-/** A number needs no entry. */
-function numberOf(text: string, what: "user" | "group", file: string): number {
+/** Parses a numeric user or group ID, which needs no entry. Throws for any other text. */
+function parseNumericId(text: string, what: "user" | "group", file: string): number {
   if (/^\d{1,10}$/.test(text)) return Number(text);
   throw new BadRequestError(`unable to find ${what} ${text}: no matching entries in ${file} file`);
 }
 
-async function linesOf(path: string): Promise<readonly (readonly string[])[]> {
-  const text = await readFile(path, "utf8").catch(() => ""); // a machine without names has numbers still
+async function readEntries(path: string): Promise<readonly (readonly string[])[]> {
+  // Numeric IDs still work if the file is missing.
+  const text = await readFile(path, "utf8").catch(() => "");
   return text.split("\n").map((line) => line.split(":"));
 }

@@ -1,6 +1,6 @@
-import type { MetricLabels, MetricsSeries } from "./ports.ts";
+import type { MetricLabels, MetricsSeries } from "./interfaces.ts";
 
-/** Count, sum, least, most and spread of the values of one interval, for the JSON metrics. */
+/** Count, sum, minimum, maximum and standard deviation of one interval, for the JSON metrics. */
 export class Aggregate {
   #count = 0;
   #sum = 0;
@@ -16,8 +16,11 @@ export class Aggregate {
     this.#sumOfSquares += value * value;
   }
 
-  /** As Consul shows it. An interval without a value is all zeros, so that no series goes missing and none is NaN. */
-  show(name: string, labels: MetricLabels, intervalMs: number): MetricsSeries {
+  /**
+   * Returns the values in Consul's format. An empty interval reports zeros, so that no series is
+   * missing or NaN.
+   */
+  toSeries(name: string, labels: MetricLabels, intervalMs: number): MetricsSeries {
     return {
       Name: name,
       Count: this.#count,
@@ -31,10 +34,13 @@ export class Aggregate {
     };
   }
 
-  /** The deviation of a sample (divided by n - 1), as Consul computes it; 0 below two values. */
+  /**
+   * Returns the sample standard deviation (divided by n - 1), as Consul does, or 0 for fewer than
+   * two values.
+   */
   #deviation(): number {
     if (this.#count < 2) return 0;
     const variance = (this.#sumOfSquares - (this.#sum * this.#sum) / this.#count) / (this.#count - 1);
-    return Math.sqrt(Math.max(0, variance)); // rounding may take it just below zero
+    return Math.sqrt(Math.max(0, variance)); // Rounding can make the variance slightly negative.
   }
 }

@@ -1,10 +1,10 @@
-/** A timer may fire so many milliseconds before its time. */
+/** How early a timer can fire. */
 const EARLY_MS = 2;
 
 /**
- * Milliseconds until the clock shows the next multiple of a period. Periodic work that waits so wakes an idle process once for all of it, and waking costs more than
- * the work does.
+ * Returns the milliseconds until the next multiple of `periodMs`. Aligned periodic tasks share one
+ * wakeup of an idle process, which costs more than the tasks themselves.
  */
-export function untilAligned(nowMs: number, periodMs: number): number {
+export function msUntilNextPeriod(nowMs: number, periodMs: number): number {
   return Math.ceil((Math.floor((nowMs + EARLY_MS) / periodMs) + 1) * periodMs - nowMs);
 }

@@ -1,7 +1,7 @@
 import { randomUUID } from "node:crypto";
-import type { AuditRecord } from "./ports.ts";
+import type { AuditRecord } from "./interfaces.ts";
 
-/** One JSON object, with the names of Consul Enterprise's audit log. */
+/** Formats a record as one JSON object, with the field names of Consul Enterprise's audit log. */
 export function formatAuditRecord(record: AuditRecord, at: number): string {
   const time = new Date(at).toISOString();
   return JSON.stringify({

@@ -1,7 +1,7 @@
 import { Timer } from "./dial/index.ts";
-import type { Clock, MonotonicMs, UnixMs } from "./ports.ts";
+import type { Clock, MonotonicMs, UnixMs } from "./interfaces.ts";
 
-/** The clock of this machine. */
+/** The system clock. */
 export const realClock: Clock = {
   now: () => performance.now() as MonotonicMs,
   wall: () => Date.now() as UnixMs,

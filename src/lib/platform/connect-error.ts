@@ -1,10 +1,10 @@
-import { KvorumError, messageOf } from "../util/errors.ts";
+import { KvorumError, getErrorMessage } from "../util/errors.ts";
 
-/** No connection came about; `cause` says why, as the system has it. */
+/** A connection attempt failed. `cause` holds the system error. */
 export class ConnectError extends KvorumError {
   override readonly name = "ConnectError";
 
   constructor(address: string, cause: unknown) {
-    super("unavailable", `Cannot connect to ${address}: ${messageOf(cause)}`, { cause });
+    super("unavailable", `Cannot connect to ${address}: ${getErrorMessage(cause)}`, { cause });
   }
 }

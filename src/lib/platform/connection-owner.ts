@@ -3,7 +3,7 @@ import { isIPv4, type Server, type Socket, SocketAddress } from "node:net";
 import { endianness, networkInterfaces } from "node:os";
 import { SO_PEERCRED, SOL_SOCKET } from "./linux.ts";
 import { getSocketFd } from "./socket-fd.ts";
-import { systemCalls } from "./system-calls.ts";
+import { loadSystemCalls } from "./system-calls.ts";
 
 /** The other end of an accepted connection, as far as the operating system can identify it. */
 export type ConnectionOwner =
@@ -69,7 +69,7 @@ async function identify(socket: Socket): Promise<ConnectionOwner> {
 async function identifyUnixPeer(socket: Socket, path: string): Promise<ConnectionOwner> {
   const file = await stat(path).catch(() => undefined);
   if (file !== undefined && (file.mode & OTHERS_MAY_WRITE) === 0) return { kind: "privileged" };
-  const calls = await systemCalls();
+  const calls = await loadSystemCalls();
   const fd = getSocketFd(socket) ?? -1;
   const ucred = Buffer.alloc(12); // pid, uid, gid
   const size = Buffer.alloc(4);

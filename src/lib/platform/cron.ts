@@ -1,14 +1,17 @@
 import { Cron } from "croner";
-import { BadRequestError, messageOf } from "../util/errors.ts";
+import { BadRequestError, getErrorMessage } from "../util/errors.ts";
 
 interface CronSchedule {
   /** Five fields, six with seconds, or a name such as `@daily`. */
   readonly expression: string;
-  /** Such as `Europe/Paris`; empty: UTC. */
+  /** An IANA time zone such as `Europe/Paris`, or empty for UTC. */
   readonly timeZone: string;
 }
 
-/** The first time after another at which a schedule is due, milliseconds since 1970; `undefined`: never again. Throws `BadRequestError` for one that cannot be read. */
+/**
+ * Returns the next scheduled time after `after` in Unix milliseconds, or `undefined` if there is
+ * none. Throws `BadRequestError` for an invalid schedule.
+ */
 export function nextCronTime({ expression, timeZone }: CronSchedule, after: number): number | undefined {
   try {
     // `sloppyRanges` accepts a step without a range, such as `0/15`, as Kubernetes does.
@@ -16,7 +19,7 @@ export function nextCronTime({ expression, timeZone }: CronSchedule, after: numb
     return new Cron(expression, options).nextRun(new Date(after))?.getTime();
   } catch (error) {
     const zone = timeZone === "" ? "" : ` in time zone "${timeZone}"`;
-    throw new BadRequestError(`Cannot read schedule "${expression}"${zone}: ${messageOf(error)}`);
+    throw new BadRequestError(`Cannot read schedule "${expression}"${zone}: ${getErrorMessage(error)}`);
   }
 }
 

@@ -1,10 +1,10 @@
 import dgram from "node:dgram";
-import { KvorumError, messageOf } from "../util/errors.ts";
+import { KvorumError, getErrorMessage } from "../util/errors.ts";
 import { formatAddress, parseAddress } from "./dial/index.ts";
 import { DATAGRAM_RECEIVE_BYTES } from "./limits.ts";
-import type { DatagramHandlers, DatagramSocket } from "./ports.ts";
+import type { DatagramHandlers, DatagramSocket } from "./interfaces.ts";
 
-/** UDP of this machine, with room for what comes in while this process is busy. */
+/** Binds a UDP socket with a receive buffer large enough to absorb event-loop stalls. */
 export function bindDatagrams(address: string, handlers: DatagramHandlers): Promise<DatagramSocket> {
   return new Promise((resolve, reject) => {
     const { host, port } = parseAddress(address);
@@ -12,23 +12,23 @@ export function bindDatagrams(address: string, handlers: DatagramHandlers): Prom
     const socket = dgram.createSocket({
       type: family === 6 ? "udp6" : "udp4",
       recvBufferSize: DATAGRAM_RECEIVE_BYTES,
-      // only IP addresses are ever given: nothing to look up
+      // Callers only pass IP addresses, so skip the DNS lookup.
       lookup: (name, _options, found) => found(null, name, family),
     });
     socket.once("error", (error) => {
       socket.close();
-      reject(new KvorumError("unavailable", `Cannot bind to ${address}: ${messageOf(error)}`, { cause: error }));
+      reject(new KvorumError("unavailable", `Cannot bind to ${address}: ${getErrorMessage(error)}`, { cause: error }));
     });
     socket.bind({ address: host, port, exclusive: true }, () => {
       socket.removeAllListeners("error");
-      resolve(boundDatagrams(socket, handlers));
+      resolve(wrapDatagramSocket(socket, handlers));
     });
   });
 }
 
-/** The same for a socket that is bound already. */
-export function boundDatagrams(socket: dgram.Socket, handlers: DatagramHandlers): DatagramSocket {
-  socket.on("error", () => {}); // concerns one datagram, which nobody was promised; the socket goes on
+/** Wraps a UDP socket that is already bound. */
+export function wrapDatagramSocket(socket: dgram.Socket, handlers: DatagramHandlers): DatagramSocket {
+  socket.on("error", () => {}); // An error affects only one datagram; the socket remains usable.
   socket.on("message", (bytes, from) => handlers.onMessage(bytes, { host: from.address, port: from.port }));
   return new RealDatagramSocket(socket, handlers);
 }
@@ -49,14 +49,14 @@ class RealDatagramSocket implements DatagramSocket {
   send(bytes: Uint8Array, to: { readonly host: string; readonly port: number }): void {
     if (!this.#open) return;
     const failed = (error: unknown): void => {
-      if (this.#open) this.#handlers.onSendFailed(to, new KvorumError("unavailable", `Cannot send to ${formatAddress(to.host, to.port)}: ${messageOf(error)}`));
+      if (this.#open) this.#handlers.onSendFailed(to, new KvorumError("unavailable", `Cannot send to ${formatAddress(to.host, to.port)}: ${getErrorMessage(error)}`));
     };
     try {
       this.#socket.send(bytes, to.port, to.host, (error) => {
         if (error !== null) failed(error);
       });
     } catch (error) {
-      failed(error); // a port or an address that cannot be
+      failed(error); // Invalid port or address.
     }
   }
 

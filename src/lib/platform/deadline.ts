@@ -1,4 +1,4 @@
-import type { Clock } from "./ports.ts";
+import type { Clock } from "./interfaces.ts";
 
 /** Aborts its signal after a timeout, or when the parent signal aborts. Dispose it after use. */
 export class Deadline implements Disposable {

@@ -7,15 +7,15 @@ import { join, resolve } from "node:path";
 import { createInterface } from "node:readline";
 import type { Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import { aborted } from "../util/aborted.ts";
-import { KvorumError, messageOf } from "../util/errors.ts";
-import { refuseUnrunnable } from "./executable.ts";
-import { moveToHelperCgroup } from "./limited-groups.ts";
+import { waitForAbort } from "../util/aborted.ts";
+import { KvorumError, getErrorMessage } from "../util/errors.ts";
+import { resolveExecutable } from "./executable.ts";
+import { moveToHelperCgroup } from "./cgroups.ts";
 import { DETACHED_POLL_MS, LOG_DRAIN_MS, TREE_KILL_MS } from "./limits.ts";
-import type { DetachedProcess, DetachedProcesses, DetachedRequest, HeldProcess, SupervisedTask } from "./outside-ports.ts";
+import type { DetachedProcess, DetachedProcesses, DetachedRequest, HeldProcess, SupervisedTask } from "./host-interfaces.ts";
 import { describeProcess, isAlive } from "./process-identity.ts";
 import { buildLaunch, DEFAULT_PATH } from "./process-launch.ts";
-import { listProcesses, type ProcessEntry, parentOf, sendSignal } from "./process-table.ts";
+import { listProcesses, type ProcessEntry, getParentPid, sendSignal } from "./process-table.ts";
 import { supervisorArguments } from "./supervisor-script.ts";
 
 const PIPES = ["output.pipe", "errors.pipe"];
@@ -35,18 +35,18 @@ export class RealDetachedProcesses implements DetachedProcesses {
   async start(request: DetachedRequest): Promise<HeldProcess> {
     const { command, env, workingFolder, folder } = request;
     const [name = "", ...args] = command;
-    const path = await refuseUnrunnable(name, { path: env["PATH"] ?? DEFAULT_PATH, folder: workingFolder });
+    const path = await resolveExecutable(name, { path: env["PATH"] ?? DEFAULT_PATH, folder: workingFolder });
     const launch = await buildLaunch([env["PATH"] === undefined ? path : name, ...args], env, request);
     await removeFiles(folder, [...PIPES, "pid", "exit"]); // Left by a start that a crash interrupted.
     await Promise.all(["output", "errors"].map((file) => appendFile(join(folder, file), "")));
-    const child = spawn("/bin/sh", supervisorArguments(resolve(folder), markOf(folder), launch.argv), {
+    const child = spawn("/bin/sh", supervisorArguments(resolve(folder), computeTaskMark(folder), launch.argv), {
       detached: true,
       cwd: workingFolder,
       env: launch.env,
       stdio: ["pipe", "pipe", "ignore"],
     });
     await once(child, "spawn").catch((error: unknown) => {
-      throw new KvorumError("internal", `Cannot start a process in "${workingFolder}": ${messageOf(error)}`, { cause: error });
+      throw new KvorumError("internal", `Cannot start a process in "${workingFolder}": ${getErrorMessage(error)}`, { cause: error });
     });
     child.stdin.on("error", () => undefined); // The supervisor was killed, which `ended` reports.
     const firstLine = readLine(child.stdout);
@@ -105,7 +105,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
   async ended(supervisor: DetachedProcess, signal: AbortSignal): Promise<void> {
     const child = this.#children.get(supervisor.identity);
     if (child !== undefined && child.exitCode === null && child.signalCode === null) {
-      await Promise.race([new Promise<void>((done) => child.once("exit", () => done())), aborted(signal)]);
+      await Promise.race([new Promise<void>((done) => child.once("exit", () => done())), waitForAbort(signal)]);
       return;
     }
     // An adopted supervisor is not a child of this process, so it has to be polled.
@@ -125,7 +125,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
     if (signal === undefined) throw new KvorumError("bad-request", `Invalid signal: ${name}`);
     if (!(await this.isAlive(task))) return;
     const { pid } = await this.outcome(task.folder);
-    if ((await parentOf(pid)) === task.pid) sendSignal(pid, signal);
+    if ((await getParentPid(pid)) === task.pid) sendSignal(pid, signal);
     await this.ended(task, deadline);
     if (deadline.aborted) return;
     // A wrapper such as `sh -c` exits without forwarding the signal to the real program.
@@ -162,7 +162,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
   async #members(task: SupervisedTask): Promise<readonly number[]> {
     const [supervisor] = await livePids([task.identity]);
     const writers = await livePids(task.logWriters);
-    const mark = markOf(task.folder);
+    const mark = computeTaskMark(task.folder);
     const session = this.#observed.has(task.identity) ? task.pid : undefined;
     const table = (await listProcesses()).filter(({ pid, parent }) => ![process.pid, supervisor, ...writers].includes(pid) && !writers.includes(parent));
     const marked = table.filter((entry) => entry.session === session || entry.taskId === task.id || (mark !== "" && entry.lockLimit === mark));
@@ -175,7 +175,7 @@ export class RealDetachedProcesses implements DetachedProcesses {
  * enforced this limit since 2.4.25. Every descendant inherits it and any user can read it, whatever
  * the process does to its title, environment or session. It needs neither root nor a cgroup.
  */
-function markOf(folder: string): string {
+function computeTaskMark(folder: string): string {
   if (process.platform !== "linux") return "";
   return String(2 ** 52 + createHash("sha256").update(resolve(folder)).digest().readUIntBE(0, 6));
 }

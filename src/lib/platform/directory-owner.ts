@@ -6,7 +6,7 @@ import { KvorumError } from "../util/errors.ts";
  * This changes the effective user of the whole process, so only short-lived commands may call it.
  * Rejects with `config` if the caller is neither root nor the owner.
  */
-export async function asOwnerOf<T>(directory: string, work: () => Promise<T>): Promise<T> {
+export async function runAsDirectoryOwner<T>(directory: string, work: () => Promise<T>): Promise<T> {
   // If the directory is missing or inaccessible, `work` creates it or reports the error.
   const owner = await stat(directory).catch(() => undefined);
   const [uid, gid] = [process.geteuid?.(), process.getegid?.()];

@@ -2,40 +2,43 @@ import { access, constants, stat } from "node:fs/promises";
 import { resolve } from "node:path";
 import { KvorumError } from "../util/errors.ts";
 
-/** Refuses a program that no folder of the path has, in Go's words, which name the program as it was given. Names with a slash are left to the system. */
-export async function refuseMissing(program: string, path: string): Promise<void> {
+/**
+ * Rejects with Go's error message if `program` is not found in `path`. Does not check names that
+ * contain a slash.
+ */
+export async function requireInPath(program: string, path: string): Promise<void> {
   if (program.includes("/")) return;
   for (const folder of path.split(":")) {
-    if (await isRunnable(`${folder}/${program}`)) return;
+    if (await isExecutable(`${folder}/${program}`)) return;
   }
   throw new KvorumError("unavailable", `exec: ${JSON.stringify(program)}: executable file not found in $PATH`);
 }
 
 /** Returns the absolute path of a program as seen from `folder`. Rejects if it cannot be run. */
-export async function refuseUnrunnable(program: string, { path, folder }: { readonly path: string; readonly folder: string }): Promise<string> {
-  const isFolder = await stat(folder).then(
+export async function resolveExecutable(program: string, { path, folder }: { readonly path: string; readonly folder: string }): Promise<string> {
+  const isDirectory = await stat(folder).then(
     (found) => found.isDirectory(),
     () => false,
   );
-  if (!isFolder) throw new KvorumError("unavailable", `chdir ${folder}: no such directory`);
+  if (!isDirectory) throw new KvorumError("unavailable", `chdir ${folder}: no such directory`);
   if (!program.includes("/")) {
     for (const candidate of path.split(":").map((directory) => resolve(folder, directory, program))) {
-      if ((await isRunnable(candidate)) && (await stat(candidate)).isFile()) return candidate;
+      if ((await isExecutable(candidate)) && (await stat(candidate)).isFile()) return candidate;
     }
     throw new KvorumError("unavailable", `exec: ${JSON.stringify(program)}: executable file not found in $PATH`);
   }
-  const place = resolve(folder, program);
-  const found = await stat(place).catch(() => undefined);
+  const absolutePath = resolve(folder, program);
+  const found = await stat(absolutePath).catch(() => undefined);
   if (found === undefined) throw new KvorumError("unavailable", `exec: ${JSON.stringify(program)}: no such file or directory`);
-  if (found.isDirectory() || !(await isRunnable(place))) throw new KvorumError("unavailable", `exec: ${JSON.stringify(program)}: permission denied`);
-  return place;
+  if (found.isDirectory() || !(await isExecutable(absolutePath))) throw new KvorumError("unavailable", `exec: ${JSON.stringify(program)}: permission denied`);
+  return absolutePath;
 }
 
-async function isRunnable(path: string): Promise<boolean> {
+async function isExecutable(path: string): Promise<boolean> {
   try {
     await access(path, constants.X_OK);
     return true;
   } catch {
-    return false; // not there, or not for us: the next folder
+    return false; // Missing or not executable.
   }
 }

@@ -1,21 +1,21 @@
 import { chmod, type FileHandle, mkdir, open, readdir, readFile, rename, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
-import { KvorumError, messageOf } from "../util/errors.ts";
-import { lockFolder } from "./folder-lock.ts";
-import type { Files, FileWriter } from "./ports.ts";
+import { KvorumError, getErrorMessage } from "../util/errors.ts";
+import { lockDataDirectory } from "./directory-lock.ts";
+import type { Files, FileWriter } from "./interfaces.ts";
 
-/** Keys, tokens and values of the store are nobody else's business. */
-const OWNER_FILE = 0o600;
-const OWNER_FOLDER = 0o700;
+/** Files hold keys, tokens and stored values, so only the owner may access them. */
+const PRIVATE_FILE_MODE = 0o600;
+const PRIVATE_DIRECTORY_MODE = 0o700;
 
-/** The files of this machine. A failure of the system is code `disk` and names the path. */
+/** The local file system. Failures have code `disk` and include the path. */
 export class RealFiles implements Files {
   async read(path: string): Promise<Buffer | undefined> {
-    return attempt("read", path, () => unlessMissing(readFile(path)));
+    return withDiskError("read", path, () => unlessMissing(readFile(path)));
   }
 
   async readAt(path: string, offset: number, length: number): Promise<Buffer> {
-    return attempt("read", path, async () => {
+    return withDiskError("read", path, async () => {
       const file = await open(path, "r");
       try {
         return await readFully(file, offset, length);
@@ -26,11 +26,11 @@ export class RealFiles implements Files {
   }
 
   async size(path: string): Promise<number | undefined> {
-    return attempt("look at", path, async () => (await unlessMissing(stat(path)))?.size);
+    return withDiskError("stat", path, async () => (await unlessMissing(stat(path)))?.size);
   }
 
   async create(path: string): Promise<FileWriter> {
-    return attempt("create", path, async () => new RealFileWriter(path, await open(path, "w", OWNER_FILE)));
+    return withDiskError("create", path, async () => new RealFileWriter(path, await open(path, "w", PRIVATE_FILE_MODE)));
   }
 
   async replace(path: string, content: Uint8Array): Promise<void> {
@@ -46,31 +46,31 @@ export class RealFiles implements Files {
   }
 
   async rename(from: string, to: string): Promise<void> {
-    await attempt("rename", from, async () => {
+    await withDiskError("rename", from, async () => {
       await rename(from, to);
-      await syncFolder(dirname(to));
+      await syncDirectory(dirname(to));
     });
   }
 
   async remove(path: string): Promise<void> {
-    await attempt("remove", path, () => rm(path, { recursive: true, force: true }));
+    await withDiskError("remove", path, () => rm(path, { recursive: true, force: true }));
   }
 
   async makeFolder(path: string, { private: isPrivate = false }: { readonly private?: boolean } = {}): Promise<void> {
-    await attempt("make folder", path, async () => {
-      const first = await mkdir(path, { recursive: true, mode: isPrivate ? OWNER_FOLDER : 0o755 });
-      if (first !== undefined) await syncFolder(dirname(path));
-      else if (isPrivate) await closeToOthers(path);
+    await withDiskError("create directory", path, async () => {
+      const first = await mkdir(path, { recursive: true, mode: isPrivate ? PRIVATE_DIRECTORY_MODE : 0o755 });
+      if (first !== undefined) await syncDirectory(dirname(path));
+      else if (isPrivate) await restrictToOwner(path);
     });
   }
 
   async list(path: string): Promise<readonly string[]> {
-    const names = await attempt("list", path, () => unlessMissing(readdir(path)));
+    const names = await withDiskError("list", path, () => unlessMissing(readdir(path)));
     return (names ?? []).sort();
   }
 
   async lock(path: string): Promise<AsyncDisposable> {
-    return attempt("lock", path, () => lockFolder(path));
+    return withDiskError("lock", path, () => lockDataDirectory(path));
   }
 }
 
@@ -84,7 +84,7 @@ class RealFileWriter implements FileWriter {
   }
 
   async write(bytes: Uint8Array): Promise<void> {
-    await attempt("write", this.#path, async () => {
+    await withDiskError("write", this.#path, async () => {
       for (let at = 0; at < bytes.length; ) {
         const { bytesWritten } = await this.#file.write(bytes, at, bytes.length - at);
         at += bytesWritten;
@@ -93,27 +93,30 @@ class RealFileWriter implements FileWriter {
   }
 
   async sync(): Promise<void> {
-    await attempt("sync", this.#path, () => this.#file.sync());
+    await withDiskError("sync", this.#path, () => this.#file.sync());
   }
 
   async close(): Promise<void> {
-    await attempt("close", this.#path, () => this.#file.close());
+    await withDiskError("close", this.#path, () => this.#file.close());
   }
 }
 
-/** Shuts a folder that an earlier version left open. One that belongs to somebody else is theirs to judge. */
-async function closeToOthers(path: string): Promise<void> {
+/**
+ * Removes the group and other permissions that an earlier version left on a directory. Does not
+ * change a directory owned by another user.
+ */
+async function restrictToOwner(path: string): Promise<void> {
   const { mode, uid } = await stat(path);
-  if ((mode & 0o077) !== 0 && uid === process.getuid?.()) await chmod(path, mode & OWNER_FOLDER);
+  if ((mode & 0o077) !== 0 && uid === process.getuid?.()) await chmod(path, mode & PRIVATE_DIRECTORY_MODE);
 }
 
-/** Makes the folder's own list of names durable. */
-async function syncFolder(path: string): Promise<void> {
-  const folder = await open(path, "r");
+/** Syncs a directory to make its entries durable. */
+async function syncDirectory(path: string): Promise<void> {
+  const directory = await open(path, "r");
   try {
-    await folder.sync();
+    await directory.sync();
   } finally {
-    await folder.close();
+    await directory.close();
   }
 }
 
@@ -137,11 +140,11 @@ async function unlessMissing<T>(work: Promise<T>): Promise<T | undefined> {
   }
 }
 
-async function attempt<T>(action: string, path: string, work: () => Promise<T>): Promise<T> {
+async function withDiskError<T>(action: string, path: string, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (error) {
     if (error instanceof KvorumError) throw error;
-    throw new KvorumError("disk", `Cannot ${action} "${path}": ${messageOf(error)}`, { cause: error });
+    throw new KvorumError("disk", `Cannot ${action} "${path}": ${getErrorMessage(error)}`, { cause: error });
   }
 }

@@ -4,11 +4,13 @@ export interface GoAddress {
   readonly port: number;
 }
 
-/** Names of ports that Go knows everywhere, of those that people write. */
+/** Commonly used port names that Go recognizes on every system. */
 const PORT_NAMES: Readonly<Record<string, number>> = { http: 80, https: 443, domain: 53, ssh: 22 };
 
-/** `host:port` by the rules of Go's `net.Dial`, or in its words what is wrong with it. */
-export function goAddress(text: string): GoAddress | string {
+/**
+ * Parses `host:port` like Go's `net.Dial`. Returns Go's error message if the address is invalid.
+ */
+export function parseGoAddress(text: string): GoAddress | string {
   const parts = split(text);
   if (typeof parts === "string") return `dial tcp: address ${text}: ${parts}`;
   const port = /^\d+$/.test(parts.port) ? Number(parts.port) : parts.port === "" ? 0 : PORT_NAMES[parts.port];

@@ -1,25 +1,25 @@
 import { closeSync, ftruncateSync, openSync, readSync, watch, writeSync } from "node:fs";
 import { appendFile, type FileHandle, open, rename, stat, writeFile } from "node:fs/promises";
 import { FALLOC_FL_COLLAPSE_RANGE } from "./linux.ts";
-import type { GrowingFiles } from "./outside-ports.ts";
-import { type SystemCalls, systemCalls } from "./system-calls.ts";
+import type { GrowingFiles } from "./host-interfaces.ts";
+import { type SystemCalls, loadSystemCalls } from "./system-calls.ts";
 
 const LINE_END = 10;
-/** File systems take away whole blocks only. This is a multiple of their usual sizes. */
+/** File systems can only remove whole blocks. This is a multiple of the common block sizes. */
 const BLOCKS_BYTES = 64 * 1024;
 
-/** Files of this machine to which others append. */
+/** Reads and rotates local files that other processes append to. */
 export class RealGrowingFiles implements GrowingFiles {
   readonly #calls: () => Promise<Pick<SystemCalls, "fallocate"> | undefined>;
 
-  constructor(calls: () => Promise<Pick<SystemCalls, "fallocate"> | undefined> = systemCalls) {
+  constructor(calls: () => Promise<Pick<SystemCalls, "fallocate"> | undefined> = loadSystemCalls) {
     this.#calls = calls;
   }
 
   async size(path: string): Promise<number> {
     return stat(path).then(
       ({ size }) => size,
-      () => 0, // not there
+      () => 0, // The file does not exist.
     );
   }
 
@@ -27,7 +27,7 @@ export class RealGrowingFiles implements GrowingFiles {
     const size = (await this.size(path)) - from;
     if (size <= 0) return Buffer.alloc(0);
     await using file = await open(path, "r");
-    return part(file, from, from + size);
+    return readRange(file, from, from + size);
   }
 
   append(path: string, text: string): Promise<void> {
@@ -42,38 +42,39 @@ export class RealGrowingFiles implements GrowingFiles {
   async moveBeginning(path: string, older: string, maxBytes: number): Promise<{ readonly from: number; readonly to: number }> {
     await using file = await open(path, "r+");
     const { size } = await file.stat();
-    const to = Math.max(0, Math.floor((size - 1) / BLOCKS_BYTES) * BLOCKS_BYTES); // never all of it: no file system takes that away
+    // File systems cannot collapse an entire file.
+    const to = Math.max(0, Math.floor((size - 1) / BLOCKS_BYTES) * BLOCKS_BYTES);
     const from = Math.max(0, to - maxBytes);
-    const bytes = await part(file, from, to);
-    const before = from > 0 ? await part(file, from - 1, from) : await this.read(older, Math.max(0, (await this.size(older)) - 1));
+    const bytes = await readRange(file, from, to);
+    const before = from > 0 ? await readRange(file, from - 1, from) : await this.read(older, Math.max(0, (await this.size(older)) - 1));
     const begin = (before[0] ?? LINE_END) === LINE_END ? 0 : bytes.indexOf(LINE_END) + 1;
     await writeFile(`${older}.new`, bytes.subarray(begin));
     await rename(`${older}.new`, older);
     const isMoved = (await (await this.#calls())?.fallocate(file.fd, FALLOC_FL_COLLAPSE_RANGE, 0, to)) === 0;
-    return { from: from + begin, to: isMoved ? to : moveRest(file.fd, { from: to, older, maxBytes }) };
+    return { from: from + begin, to: isMoved ? to : copyAndTruncate(file.fd, { from: to, older, maxBytes }) };
   }
 
   watch(folder: string, changed: () => void): Disposable | undefined {
     try {
       const watcher = watch(folder, { persistent: false }, changed);
-      watcher.on("error", () => undefined); // the folder is gone
+      watcher.on("error", () => undefined); // The directory was removed.
       return { [Symbol.dispose]: () => watcher.close() };
     } catch {
-      return undefined; // there are as many watches as the system allows
+      return undefined; // The system's watch limit has been reached.
     }
   }
 }
 
-async function part(file: FileHandle, from: number, to: number): Promise<Buffer> {
+async function readRange(file: FileHandle, from: number, to: number): Promise<Buffer> {
   const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(to - from), 0, to - from, from);
   return buffer.subarray(0, bytesRead);
 }
 
 /**
- * Where the beginning of a file cannot be taken away, the file has to be emptied. What is written between the last read and that is lost: the two follow each other
- * at once.
+ * Copies the rest of a file and truncates it, for file systems that cannot collapse a range. Data
+ * written in the short window between the last read and the truncation is lost.
  */
-function moveRest(fd: number, { from, older, maxBytes }: { readonly from: number; readonly older: string; readonly maxBytes: number }): number {
+function copyAndTruncate(fd: number, { from, older, maxBytes }: { readonly from: number; readonly older: string; readonly maxBytes: number }): number {
   const to = openSync(older, "a");
   try {
     const buffer = Buffer.allocUnsafe(BLOCKS_BYTES);

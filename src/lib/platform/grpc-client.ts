@@ -3,61 +3,63 @@ import type { Socket } from "node:net";
 import { ByteCollector } from "../util/byte-collector.ts";
 import { realClock } from "./clock.ts";
 import { Deadline } from "./deadline.ts";
-import { DialFault, type DialLimits, dial, dialSecure } from "./dial/index.ts";
-import { goAddress } from "./go-address.ts";
-import { failed, GRPC, grpcAnswer, resetAnswer } from "./grpc-answer.ts";
+import { DialError, type DialLimits, dial, dialSecure } from "./dial/index.ts";
+import { parseGoAddress } from "./go-address.ts";
+import { createGrpcFailure, GRPC, parseGrpcResponse, createResetResponse } from "./grpc-response.ts";
 import { GRPC_REPLY_MAX_BYTES } from "./limits.ts";
-import type { GrpcAnswer, GrpcClient, GrpcRequest } from "./outside-ports.ts";
+import type { GrpcResponse, GrpcClient, GrpcRequest } from "./host-interfaces.ts";
 
-const LATE = failed(GRPC.deadlineExceeded, "context deadline exceeded");
+const DEADLINE_EXCEEDED = createGrpcFailure(GRPC.deadlineExceeded, "context deadline exceeded");
 
-/** gRPC over HTTP/2 of this machine: one connection a call. gRPC docs, PROTOCOL-HTTP2. */
+/** A gRPC client that opens one HTTP/2 connection per call. See gRPC's PROTOCOL-HTTP2. */
 export class RealGrpcClient implements GrpcClient {
-  async call(request: GrpcRequest): Promise<GrpcAnswer> {
-    using late = new Deadline(realClock, request.timeoutMs, request.signal);
+  async call(request: GrpcRequest): Promise<GrpcResponse> {
+    using deadline = new Deadline(realClock, request.timeoutMs, request.signal);
     try {
-      return await exchange(await connected(request, { timeoutMs: request.timeoutMs, signal: late.signal }), request, late.signal);
+      return await exchange(await openConnection(request, { timeoutMs: request.timeoutMs, signal: deadline.signal }), request, deadline.signal);
     } catch (error) {
-      if (late.signal.aborted) return LATE;
-      if (!(error instanceof DialFault)) throw error;
+      if (deadline.signal.aborted) return DEADLINE_EXCEEDED;
+      if (!(error instanceof DialError)) throw error;
       const step = error.phase === "dial" ? "Error while dialing " : "authentication handshake failed: ";
-      return failed(GRPC.unavailable, `connection error: desc = "transport: ${step}${error.message}"`);
+      return createGrpcFailure(GRPC.unavailable, `connection error: desc = "transport: ${step}${error.message}"`);
     }
   }
 }
 
-async function connected({ target, tls, skipVerify, identity }: GrpcRequest, limits: DialLimits): Promise<Socket> {
-  if (target.startsWith("unix:")) throw new DialFault("dial", "dial unix: missing address"); // a slash begins the service's name
-  const address = goAddress(target);
-  if (typeof address === "string") throw new DialFault("dial", address);
+async function openConnection({ target, tls, skipVerify, identity }: GrpcRequest, limits: DialLimits): Promise<Socket> {
+  // In a check's target, the first slash starts the service name.
+  if (target.startsWith("unix:")) throw new DialError("dial", "dial unix: missing address");
+  const address = parseGoAddress(target);
+  if (typeof address === "string") throw new DialError("dial", address);
   return tls ? dialSecure({ ...address, identity, skipVerify, protocols: ["h2"] }, limits) : dial(address, limits);
 }
 
-function exchange(socket: Socket, request: GrpcRequest, late: AbortSignal): Promise<GrpcAnswer> {
+function exchange(socket: Socket, request: GrpcRequest, deadline: AbortSignal): Promise<GrpcResponse> {
   return new Promise((resolve) => {
-    let greeted = false;
-    const finish = (answer: GrpcAnswer): void => {
-      late.removeEventListener("abort", tooLate);
+    let hasSettings = false;
+    const finish = (answer: GrpcResponse): void => {
+      deadline.removeEventListener("abort", onDeadline);
       session.destroy();
       socket.destroy();
       resolve(answer);
     };
-    const tooLate = (): void => finish(LATE);
-    const lost = (): void => finish(failed(GRPC.unavailable, greeted ? "transport is closing" : "connection closed"));
-    socket.once("close", lost); // before HTTP/2 hears of it and ends the stream as if it had been given up
+    const onDeadline = (): void => finish(DEADLINE_EXCEEDED);
+    const lost = (): void => finish(createGrpcFailure(GRPC.unavailable, hasSettings ? "transport is closing" : "connection closed"));
+    // Must run before the HTTP/2 session reports the stream as canceled.
+    socket.once("close", lost);
     const session = connect(`${request.tls ? "https" : "http"}://host`, { createConnection: () => socket });
     session.once("remoteSettings", () => {
-      greeted = true;
+      hasSettings = true;
     });
     session.on("error", lost);
     session.on("close", lost);
-    late.addEventListener("abort", tooLate);
-    const reset = (error: number): void => (greeted ? finish(resetAnswer(error)) : lost());
-    follow(session.request(headersOf(request)), { finish, lost, reset }).end(framed(request.message));
+    deadline.addEventListener("abort", onDeadline);
+    const reset = (error: number): void => (hasSettings ? finish(createResetResponse(error)) : lost());
+    collectResponse(session.request(buildHeaders(request)), { finish, lost, reset }).end(frameMessage(request.message));
   });
 }
 
-function headersOf({ target, method, timeoutMs }: GrpcRequest): Record<string, string> {
+function buildHeaders({ target, method, timeoutMs }: GrpcRequest): Record<string, string> {
   return {
     [constants.HTTP2_HEADER_METHOD]: "POST",
     [constants.HTTP2_HEADER_AUTHORITY]: target,
@@ -69,42 +71,43 @@ function headersOf({ target, method, timeoutMs }: GrpcRequest): Record<string, s
   };
 }
 
-/** How a stream may end. */
-interface Endings {
-  finish(answer: GrpcAnswer): void;
+/** Callbacks for the ways in which a stream can end. */
+interface StreamCallbacks {
+  finish(answer: GrpcResponse): void;
   lost(): void;
   reset(error: number): void;
 }
 
-/** Gathers what the stream brings, and hands it on when it is over. */
-function follow(stream: ClientHttp2Stream, { finish, lost, reset }: Endings): ClientHttp2Stream {
+/** Collects the stream's response and reports it when the stream closes. */
+function collectResponse(stream: ClientHttp2Stream, { finish, lost, reset }: StreamCallbacks): ClientHttp2Stream {
   const body = new ByteCollector();
   let headers: Readonly<Record<string, unknown>> | undefined;
   let trailers: Readonly<Record<string, unknown>> | undefined;
   let headersOnly = false;
-  const whole = (): GrpcAnswer => grpcAnswer({ headers: headers ?? {}, trailers, headersOnly, body: body.take() });
-  stream.on("response", (said, flags) => {
-    headers = { ...said };
+  const buildResponse = (): GrpcResponse => parseGrpcResponse({ headers: headers ?? {}, trailers, headersOnly, body: body.take() });
+  stream.on("response", (received, flags) => {
+    headers = { ...received };
     headersOnly = (flags & constants.NGHTTP2_FLAG_END_STREAM) !== 0;
   });
-  stream.on("trailers", (said) => {
-    trailers = { ...said };
+  stream.on("trailers", (received) => {
+    trailers = { ...received };
   });
   stream.on("data", (chunk: Buffer) => {
     body.add(chunk);
-    if (body.size > GRPC_REPLY_MAX_BYTES + 5) finish(whole()); // whatever follows, it is too long
+    // The message already exceeds the limit.
+    if (body.size > GRPC_REPLY_MAX_BYTES + 5) finish(buildResponse());
   });
-  stream.on("error", () => undefined); // `close` follows and knows why
+  stream.on("error", () => undefined); // Handled by the `close` event that follows.
   stream.on("close", () => {
     if (stream.rstCode !== constants.NGHTTP2_NO_ERROR) reset(stream.rstCode);
     else if (headers === undefined) lost();
-    else finish(whole());
+    else finish(buildResponse());
   });
   return stream;
 }
 
-/** A byte that says "not compressed", four of length, the message. */
-function framed(message: Uint8Array): Buffer {
+/** Prefixes a message with the compression flag (0) and its four-byte length. */
+function frameMessage(message: Uint8Array): Buffer {
   const head = Buffer.alloc(5);
   head.writeUInt32BE(message.length, 1);
   return Buffer.concat([head, message]);

@@ -1,39 +1,39 @@
 import type { Socket } from "node:net";
-import { KEEPALIVE_AFTER_MS, KEEPALIVE_ALONE_MS, KEEPALIVE_PROBES } from "./limits.ts";
+import { KEEPALIVE_AFTER_MS, KEEPALIVE_FALLBACK_IDLE_MS, KEEPALIVE_PROBES } from "./limits.ts";
 import { IPPROTO_TCP, SO_KEEPALIVE, SOL_SOCKET, TCP_KEEPCNT, TCP_KEEPIDLE, TCP_KEEPINTVL } from "./linux.ts";
 import { getSocketFd } from "./socket-fd.ts";
-import { type SystemCalls, systemCalls } from "./system-calls.ts";
+import { type SystemCalls, loadSystemCalls } from "./system-calls.ts";
 
 let calls: SystemCalls | undefined;
-let asked = false;
+let isLoadStarted = false;
 
 /**
- * Has the system ask now and then whether the other end of an idle connection is still there, and give it up after five minutes without an answer, as Go's servers
- * do: a switch that restarts must not cost anybody a connection. Node's own setting gives up ten seconds after the first question, so without system calls
- * that one is asked late.
+ * Enables TCP keepalive and drops the connection after five minutes without a response, so that
+ * connections survive a switch restart, as with Go's servers. Node's own setting gives up 10
+ * seconds after the first probe, so the fallback without system calls delays that probe instead.
  */
 export function keepAlive(socket: Socket): void {
-  if (!asked) {
-    asked = true;
-    void systemCalls().then((found) => {
+  if (!isLoadStarted) {
+    isLoadStarted = true;
+    void loadSystemCalls().then((found) => {
       calls = found;
     });
   }
   const fd = calls === undefined ? undefined : getSocketFd(socket);
   if (calls === undefined || fd === undefined) {
-    socket.setKeepAlive(true, KEEPALIVE_ALONE_MS);
+    socket.setKeepAlive(true, KEEPALIVE_FALLBACK_IDLE_MS);
     return;
   }
   const seconds = KEEPALIVE_AFTER_MS / 1000;
-  set(calls, fd, SOL_SOCKET, SO_KEEPALIVE, 1);
-  set(calls, fd, IPPROTO_TCP, TCP_KEEPIDLE, seconds);
-  set(calls, fd, IPPROTO_TCP, TCP_KEEPINTVL, seconds);
-  set(calls, fd, IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_PROBES);
+  setSocketOption(calls, fd, SOL_SOCKET, SO_KEEPALIVE, 1);
+  setSocketOption(calls, fd, IPPROTO_TCP, TCP_KEEPIDLE, seconds);
+  setSocketOption(calls, fd, IPPROTO_TCP, TCP_KEEPINTVL, seconds);
+  setSocketOption(calls, fd, IPPROTO_TCP, TCP_KEEPCNT, KEEPALIVE_PROBES);
 }
 
 const VALUE = Buffer.alloc(4);
 
-function set({ setsockopt }: SystemCalls, fd: number, level: number, name: number, value: number): void {
+function setSocketOption({ setsockopt }: SystemCalls, fd: number, level: number, name: number, value: number): void {
   VALUE.writeInt32LE(value);
   setsockopt(fd, level, name, VALUE, VALUE.length);
 }

@@ -1,17 +1,29 @@
-/** Random bytes fetched from the system at once: a fetch costs about the same for 16 bytes as for a page. */
+/**
+ * Size of the random byte pool. Fetching a page from the system costs about the same as fetching 16
+ * bytes.
+ */
 export const RANDOM_POOL_BYTES = 4096;
 
-/** Idle time before TCP asks whether the other end is still there, and between questions: Go's own number. */
+/** Idle time before the first TCP keepalive probe, and the interval between probes. Same as Go. */
 export const KEEPALIVE_AFTER_MS = 15_000;
-/** Questions without an answer before a connection is given up: five minutes, in which networks come back. */
+/**
+ * Unanswered probes before a connection is dropped. This allows five minutes for the network to
+ * recover.
+ */
 export const KEEPALIVE_PROBES = 20;
-/** The same time before the first question where Node's own setting is all there is: the others follow a second apart, and the tenth is the last. */
-export const KEEPALIVE_ALONE_MS = 290_000;
+/**
+ * Idle time before the first probe when only Node's keepalive setting is available. Node then sends
+ * ten probes, one second apart.
+ */
+export const KEEPALIVE_FALLBACK_IDLE_MS = 290_000;
 
 /** Connections waiting for `accept`. Ten thousand clients may come back at once after a restart; the kernel caps it at its own limit. */
 export const LISTEN_BACKLOG = 4096;
 
-/** Bytes a connection buffers before `write` answers false: a few messages of raft's largest batch. */
+/**
+ * Bytes that a connection buffers before `write` returns false. Holds a few of the largest Raft
+ * batches.
+ */
 export const SEND_HIGH_WATER_BYTES = 256 * 1024;
 
 /** The interval of the JSON metrics, as in Consul. */
@@ -20,28 +32,39 @@ export const METRICS_INTERVAL_MS = 10_000;
 /** How long an observation counts for the quantiles of the Prometheus output. */
 export const QUANTILE_WINDOW_S = 60;
 
-/** Observations kept for the quantiles of one series; beyond it a random sample of them stands for all. */
+/** Maximum observations stored per series for quantiles. Beyond this, a random sample is stored. */
 export const QUANTILE_SAMPLES = 512;
 
-/** A stall longer than this is reported: half of the shortest election timeout is 250 ms, so five of these fit before it matters. */
+/**
+ * Event-loop stalls longer than this are reported. This is a fifth of 250 ms, which is half of the
+ * shortest election timeout.
+ */
 export const STALL_MS = 50;
 
-/** How often the event loop is asked. A stall of a half second, such as could depose a leader, is always met; forty times a second cost 0.4 % of a core. */
+/**
+ * Interval between event-loop lag probes. Always detects a 500 ms stall, which could cost a leader
+ * its role. Probing 40 times per second used 0.4% of a core.
+ */
 export const LAG_PROBE_MS = 250;
 
-/** How often somebody who judges others by time looks whether this process itself stood still. */
+/**
+ * Interval at which timeout-based failure detectors check whether this process was itself stalled.
+ */
 export const LOST_TIME_PROBE_MS = 500;
 
-/** Datagrams that wait in the system while this process is busy: a stall of a second in a pool of a thousand must not lose what was said. The kernel caps it. */
+/**
+ * UDP receive buffer size, enough for a one-second stall in a gossip pool of 1,000 nodes. The
+ * kernel may cap it.
+ */
 export const DATAGRAM_RECEIVE_BYTES = 2 * 1024 * 1024;
-/** What a program's children may go on writing after it has ended. */
+/** How long output from a program's children is still read after the program exits. */
 export const PROCESS_LINGER_MS = 100;
-/** What a program that was asked to end has for it before it is killed. */
+/** Grace period between SIGTERM and SIGKILL. */
 export const PROCESS_GRACE_MS = 2_000;
-/** How long a control group may take to be empty after its processes were killed, and how often it is asked. */
+/** Timeout and poll interval for a cgroup to become empty after its processes are killed. */
 export const GROUP_EMPTY_MS = 2_000;
 export const GROUP_POLL_MS = 5;
-/** How often a process is looked at that is no child of this one: nobody tells of its end. */
+/** Poll interval for processes that are not our children and therefore emit no exit event. */
 export const DETACHED_POLL_MS = 250;
 /** Time for killed processes to exit. Only one in uninterruptible sleep takes longer. */
 export const TREE_KILL_MS = 10_000;
@@ -49,32 +72,37 @@ export const TREE_KILL_MS = 10_000;
 export const LOG_DRAIN_MS = 10_000;
 /** Processes that a scan of /proc reads concurrently, which bounds its file descriptors. */
 export const PROCESS_SCAN_BATCH = 32;
-/** Go's own number. */
+/** Maximum number of redirects to follow. Same as Go. */
 export const WEB_REDIRECTS_MAX = 10;
-/** Head of an answer. Go's own number. */
-export const WEB_HEAD_MAX_BYTES = 10 * 1024 * 1024;
-/** The longest message that is taken: grpc-go's own number, which its clients name in their complaint. */
+/** Maximum size of the response headers. Same as Go. */
+export const WEB_HEADERS_MAX_BYTES = 10 * 1024 * 1024;
+/** Maximum size of a received message. Same as grpc-go, whose error message includes the number. */
 export const GRPC_REPLY_MAX_BYTES = 4 * 1024 * 1024;
 
-/** How long a starting process waits for the holder of its data directory, which may have been killed a moment ago, to be gone. */
+/** How long a starting process waits for the previous holder of the data directory lock to exit. */
 export const HOLDER_GRACE_MS = 1_000;
-/** How often it looks meanwhile. */
+/** Poll interval while waiting for the lock holder to exit. */
 export const HOLDER_POLL_MS = 50;
 
-/** How often metrics are sent to programs elsewhere, as in Consul. */
+/** How often metrics are flushed to external sinks. Same as Consul. */
 export const TELEMETRY_FLUSH_MS = 100;
-/** Lines in one datagram: below the MTU of any network, as Consul's. */
+/** Maximum telemetry datagram size, chosen to fit within the MTU. Same as Consul. */
 export const TELEMETRY_DATAGRAM_BYTES = 1400;
-/** Series of one kind that are told in one go: some ten times what an agent has. */
+/** Maximum series of one kind per flush, about ten times as many as an agent has. */
 export const TELEMETRY_SERIES_MAX = 10_000;
-/** Samples told in one go, a tenth of a second: some 40,000 requests a second, each timed in a few places. */
+/**
+ * Maximum samples per 100 ms flush. Enough for about 40,000 requests per second with a few timers
+ * each.
+ */
 export const TELEMETRY_SAMPLES_MAX = 20_000;
-/** What a receiver that does not read may let lie. */
+/** Maximum bytes buffered for a sink that is not reading. */
 export const TELEMETRY_BACKLOG_BYTES = 1024 * 1024;
 export const TELEMETRY_CONNECT_MS = 2_000;
-/** Pause before a receiver that cannot be reached is tried again. */
+/** Delay before reconnecting to an unreachable sink. */
 export const TELEMETRY_RETRY_MS = 1_000;
-/** What the path of a unix socket may take (unix(7)), its end included. */
+/** Maximum length of a Unix socket path (unix(7)). */
 export const SOCKET_PATH_MAX_BYTES = 107;
-/** How long a process that answers in place of this one may take to hand over its socket. Whoever else listens there may never answer. */
-export const RELIEVE_MS = 5_000;
+/**
+ * Timeout for a standby process to hand over its socket. An unrelated listener may never respond.
+ */
+export const SOCKET_HANDOVER_TIMEOUT_MS = 5_000;

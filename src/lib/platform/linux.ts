@@ -1,4 +1,4 @@
-// Numbers that Linux takes and gives in its calls (`system-calls.ts`), under the names of its headers.
+// Linux system call constants, named as in the C headers.
 
 // socket.h
 export const AF_UNIX = 1;

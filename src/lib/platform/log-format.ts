@@ -1,4 +1,4 @@
-import type { LogLevel, LogLine } from "./ports.ts";
+import type { LogLevel, LogLine } from "./interfaces.ts";
 
 const PADDED: { readonly [K in LogLevel]: string } = {
   trace: "[TRACE]",
@@ -9,12 +9,15 @@ const PADDED: { readonly [K in LogLevel]: string } = {
 };
 const RANKS: { readonly [K in LogLevel]: number } = { trace: 0, debug: 1, info: 2, warn: 3, error: 4 };
 
-/** Whether a line of `level` is to be seen by who asked for `least`. */
-export function levelReaches(level: LogLevel, least: LogLevel): boolean {
-  return RANKS[level] >= RANKS[least];
+/** Reports whether `level` is at least as severe as `minLevel`. */
+export function isLevelAtLeast(level: LogLevel, minLevel: LogLevel): boolean {
+  return RANKS[level] >= RANKS[minLevel];
 }
 
-/** `2026-11-20T10:42:50.123Z [INFO]  agent: message: key=value`, without a line end; as Consul's agent prints it. */
+/**
+ * Formats a line as Consul's agent does, without a newline: `2026-11-20T10:42:50.123Z [INFO] agent:
+ * message: key=value`.
+ */
 export function formatLogLine(line: LogLine): string {
   let text = `${new Date(line.at).toISOString()} ${PADDED[line.level]} ${line.name}: ${line.message}`;
   let separator = ": ";
@@ -26,13 +29,14 @@ export function formatLogLine(line: LogLine): string {
   return text;
 }
 
-/** One JSON object a line, with the names that Consul's `log_json` uses. */
+/** Formats a line as a JSON object with the field names of Consul's `log_json`. */
 export function formatLogJson(line: LogLine): string {
   return JSON.stringify({
     "@level": line.level,
     "@message": line.message,
     "@module": line.name,
-    "@timestamp": new Date(line.at).toISOString().replace("Z", "000Z"), // Consul's has microseconds
+    // Consul uses microsecond precision.
+    "@timestamp": new Date(line.at).toISOString().replace("Z", "000Z"),
     ...line.fields,
   });
 }

@@ -1,17 +1,20 @@
-import { levelReaches } from "./log-format.ts";
-import type { Clock, LogFields, Logger, LogHub, LogLevel, LogLine } from "./ports.ts";
+import { isLevelAtLeast } from "./log-format.ts";
+import type { Clock, LogFields, Logger, LogHub, LogLevel, LogLine } from "./interfaces.ts";
 
 interface Listener {
   readonly level: LogLevel;
   readonly onLine: (line: LogLine) => void;
 }
 
-/** Every line of this process goes through here to those who listen; a line that nobody wants costs two comparisons. */
+/**
+ * Dispatches all log lines to the listeners. A line below every listener's level costs only two
+ * comparisons.
+ */
 export class RealLogHub implements LogHub {
   readonly logger: Logger;
   readonly #clock: Clock;
   readonly #listeners = new Set<Listener>();
-  #least: LogLevel | undefined;
+  #minLevel: LogLevel | undefined;
 
   constructor(clock: Clock, rootName: string) {
     this.#clock = clock;
@@ -21,28 +24,28 @@ export class RealLogHub implements LogHub {
   listen(level: LogLevel, onLine: (line: LogLine) => void): Disposable {
     const listener = { level, onLine };
     this.#listeners.add(listener);
-    this.#findLeast();
+    this.#updateMinLevel();
     return {
       [Symbol.dispose]: () => {
         this.#listeners.delete(listener);
-        this.#findLeast();
+        this.#updateMinLevel();
       },
     };
   }
 
   publish(level: LogLevel, name: string, message: string, fields: LogFields | undefined): void {
-    if (this.#least === undefined || !levelReaches(level, this.#least)) return;
+    if (this.#minLevel === undefined || !isLevelAtLeast(level, this.#minLevel)) return;
     const line: LogLine = { at: this.#clock.wall(), level, name, message, fields };
-    for (const listener of this.#listeners) if (levelReaches(level, listener.level)) listener.onLine(line);
+    for (const listener of this.#listeners) if (isLevelAtLeast(level, listener.level)) listener.onLine(line);
   }
 
   wants(level: LogLevel): boolean {
-    return this.#least !== undefined && levelReaches(level, this.#least);
+    return this.#minLevel !== undefined && isLevelAtLeast(level, this.#minLevel);
   }
 
-  #findLeast(): void {
-    this.#least = undefined;
-    for (const { level } of this.#listeners) if (this.#least === undefined || levelReaches(this.#least, level)) this.#least = level;
+  #updateMinLevel(): void {
+    this.#minLevel = undefined;
+    for (const { level } of this.#listeners) if (this.#minLevel === undefined || isLevelAtLeast(this.#minLevel, level)) this.#minLevel = level;
   }
 }
 

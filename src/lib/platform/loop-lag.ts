@@ -1,8 +1,8 @@
-import { untilAligned } from "./aligned.ts";
+import { msUntilNextPeriod } from "./aligned.ts";
 import { LAG_PROBE_MS, STALL_MS } from "./limits.ts";
-import type { Histogram, LoopLag } from "./ports.ts";
+import type { Histogram, LoopLag } from "./interfaces.ts";
 
-/** Asks the event loop four times a second how late it is. */
+/** Measures event-loop lag four times per second. */
 export class LoopLagProbe implements LoopLag, Disposable {
   readonly #listeners = new Set<(lagMs: number) => void>();
   readonly #histogram: Histogram;
@@ -25,7 +25,7 @@ export class LoopLagProbe implements LoopLag, Disposable {
   }
 
   #wait(now: number): void {
-    const waitMs = untilAligned(now, LAG_PROBE_MS);
+    const waitMs = msUntilNextPeriod(now, LAG_PROBE_MS);
     this.#dueAt = now + waitMs;
     this.#timer = setTimeout(() => this.#probe(), waitMs).unref();
   }

@@ -1,10 +1,10 @@
-import { untilAligned } from "./aligned.ts";
+import { msUntilNextPeriod } from "./aligned.ts";
 import { LOST_TIME_PROBE_MS } from "./limits.ts";
-import type { Clock } from "./ports.ts";
+import type { Clock } from "./interfaces.ts";
 
 /**
- * Counts the time in which this process did not run: it was stopped, or starved of the processor. Nobody could be heard in that time, so a deadline
- * that somebody has to meet is put off by as much.
+ * Tracks how long this process was suspended or starved of CPU. It could not receive messages
+ * during that time, so callers extend their peers' deadlines by the same amount.
  */
 export class LostTime implements Disposable {
   readonly #clock: Clock;
@@ -17,7 +17,10 @@ export class LostTime implements Disposable {
     this.#wait();
   }
 
-  /** Milliseconds since the count began: compare it with an earlier one. At most half a second too long, and never too short by more. */
+  /**
+   * Total stall time in milliseconds, accurate to about 500 ms. Subtract an earlier reading to
+   * measure an interval.
+   */
   get totalMs(): number {
     this.#probe();
     return this.#lostMs;
@@ -28,7 +31,7 @@ export class LostTime implements Disposable {
   }
 
   #wait(): void {
-    const waitMs = untilAligned(this.#clock.now(), LOST_TIME_PROBE_MS);
+    const waitMs = msUntilNextPeriod(this.#clock.now(), LOST_TIME_PROBE_MS);
     this.#dueAt = this.#clock.now() + waitMs;
     this.#timer = this.#clock.after(waitMs, () => {
       this.#probe();
@@ -36,11 +39,14 @@ export class LostTime implements Disposable {
     });
   }
 
-  /** Also called by whoever comes before the timer after a stall. */
+  /**
+   * Records a stall. Also called on read, because a caller can run before the timer after a stall.
+   */
   #probe(): void {
     const lateMs = this.#clock.now() - this.#dueAt;
     if (lateMs < LOST_TIME_PROBE_MS / 2) return;
-    this.#lostMs += lateMs + LOST_TIME_PROBE_MS; // it may have begun right after the last probe
+    // The stall may have begun right after the previous probe.
+    this.#lostMs += lateMs + LOST_TIME_PROBE_MS;
     this.#dueAt = this.#clock.now() + LOST_TIME_PROBE_MS;
   }
 }

@@ -1,11 +1,13 @@
 import { readFile, statfs } from "node:fs/promises";
 import os from "node:os";
 import type { JsonObject } from "../util/json.ts";
-import type { Machine } from "./outside-ports.ts";
+import type { Machine } from "./host-interfaces.ts";
 
 const KIB = 1024;
 
-/** This machine: memory, processors, system and the root's disk, under the names that Consul's `agent/host` has. */
+/**
+ * Reports the host's memory, CPUs, OS and root disk, with the field names of Consul's `agent/host`.
+ */
 export class RealMachine implements Machine {
   runtime(): Readonly<Record<string, string>> {
     const arch = os.arch();
@@ -20,15 +22,15 @@ export class RealMachine implements Machine {
 
   async report(): Promise<JsonObject> {
     const errors: string[] = [];
-    const memory = await memoryOf();
-    const disk = await diskOf().catch((error: unknown): JsonObject => {
+    const memory = await readMemoryInfo();
+    const disk = await readDiskInfo().catch((error: unknown): JsonObject => {
       errors.push(String(error));
       return {};
     });
     return {
       Memory: memory,
       CPU: os.cpus().map(({ model, speed }, at) => ({ cpu: at, modelName: model, mhz: speed, cores: 1 })),
-      Host: await hostOf(),
+      Host: await readHostInfo(),
       Disk: disk,
       CollectionTime: BigInt(Date.now()) * 1_000_000n,
       Errors: errors.length === 0 ? null : errors,
@@ -36,12 +38,12 @@ export class RealMachine implements Machine {
   }
 }
 
-/** Go's names of the processors that Node has another name for. */
+/** Go's names for the architectures that Node names differently. */
 const GO_ARCHITECTURES: Readonly<Record<string, string>> = { x64: "amd64", ia32: "386" };
 
-async function memoryOf(): Promise<JsonObject> {
+async function readMemoryInfo(): Promise<JsonObject> {
   const lines = new Map(
-    (await textOf("/proc/meminfo")).split("\n").map((line): [string, number] => {
+    (await readTextOrEmpty("/proc/meminfo")).split("\n").map((line): [string, number] => {
       const [name = "", value = ""] = line.split(":");
       return [name, Number.parseInt(value, 10) * KIB];
     }),
@@ -55,10 +57,10 @@ async function memoryOf(): Promise<JsonObject> {
   return { total, available, used, usedPercent: (used / total) * 100, free, buffers, cached, swaptotal: lines.get("SwapTotal") ?? 0 };
 }
 
-async function hostOf(): Promise<JsonObject> {
+async function readHostInfo(): Promise<JsonObject> {
   const uptime = Math.trunc(os.uptime());
   const release = new Map(
-    (await textOf("/etc/os-release")).split("\n").map((line): [string, string] => {
+    (await readTextOrEmpty("/etc/os-release")).split("\n").map((line): [string, string] => {
       const [name = "", value = ""] = line.split("=");
       return [name, value.replaceAll('"', "")];
     }),
@@ -75,7 +77,7 @@ async function hostOf(): Promise<JsonObject> {
   };
 }
 
-async function diskOf(): Promise<JsonObject> {
+async function readDiskInfo(): Promise<JsonObject> {
   const { bsize, blocks, bfree, bavail, files, ffree } = await statfs("/");
   const used = (blocks - bfree) * bsize;
   const free = bavail * bsize;
@@ -91,11 +93,11 @@ async function diskOf(): Promise<JsonObject> {
   };
 }
 
-/** Empty where the system has no such file. */
-async function textOf(path: string): Promise<string> {
+/** Returns the file's content, or an empty string if it cannot be read. */
+async function readTextOrEmpty(path: string): Promise<string> {
   try {
     return await readFile(path, "utf8");
   } catch {
-    return ""; // another system, which tells less
+    return ""; // Not every OS provides this file.
   }
 }

@@ -1,12 +1,15 @@
 /** `telemetry.filter_default` and `telemetry.prefix_filter`. */
 export interface MetricRules {
-  /** Whether a metric passes that no rule is about. */
+  /** Whether a metric that matches no rule is allowed. */
   readonly passByDefault: boolean;
-  /** `+prefix` or `-prefix`; what begins with neither sign is no rule. */
+  /** Rules of the form `+prefix` or `-prefix`. Other entries are ignored. */
   readonly rules: readonly string[];
 }
 
-/** Which metrics are kept. Of several rules about one metric the longest counts, and of the same length the refusal, as in Consul. */
+/**
+ * Filters metrics by prefix. As in Consul, the longest matching prefix wins, and a block rule wins
+ * a tie.
+ */
 export class MetricFilter {
   readonly #passByDefault: boolean;
   readonly #rules: readonly { readonly prefix: string; readonly passes: boolean }[];
@@ -19,7 +22,7 @@ export class MetricFilter {
       .sort((a, b) => b.prefix.length - a.prefix.length || Number(a.passes) - Number(b.passes));
   }
 
-  /** Whether a metric passes that goes by these names. */
+  /** Reports whether a metric with these alternative names is allowed. */
   passes(names: readonly string[]): boolean {
     const rule = this.#rules.find(({ prefix }) => names.some((name) => name.startsWith(prefix)));
     return rule?.passes ?? this.#passByDefault;

@@ -1,10 +1,10 @@
 import { assert } from "../util/assert.ts";
 import { Aggregate } from "./aggregate.ts";
-import type { Counter, Gauge, Histogram, MetricLabels } from "./ports.ts";
+import type { Counter, Gauge, Histogram, MetricLabels } from "./interfaces.ts";
 import type { SummarySeries } from "./summary.ts";
 import type { TelemetrySink } from "./telemetry/sink.ts";
 
-/** Where series tell what they count, besides keeping it: programs elsewhere. Most of the time there is none. */
+/** Holds the external sink, if any, to which series forward their values. */
 export interface SampleSink {
   sink: TelemetrySink | undefined;
 }
@@ -12,7 +12,7 @@ export interface SampleSink {
 export type MetricKind = "counter" | "gauge" | "histogram";
 export type Series = CounterSeries | GaugeSeries | HistogramSeries;
 
-/** The series that Prometheus knows under one name. */
+/** The series that share one Prometheus metric name. */
 export interface MetricFamily {
   readonly kind: MetricKind;
   readonly name: string;
@@ -26,9 +26,9 @@ export class CounterSeries implements Counter {
   readonly labels: MetricLabels;
   open = new Aggregate();
   closed = new Aggregate();
-  /** Left out by a filter: neither kept nor told. */
+  /** Whether a filter excludes this series. Values are then neither recorded nor forwarded. */
   muted = false;
-  /** Since the start. */
+  /** Total since the process started. */
   total = 0;
   readonly #outlet: SampleSink;
 
@@ -39,14 +39,14 @@ export class CounterSeries implements Counter {
   }
 
   add(amount: number): void {
-    assert(amount >= 0, "a counter only grows");
+    assert(amount >= 0, "a counter increment must not be negative");
     if (this.muted) return;
     this.open.add(amount);
     this.total += amount;
     this.#outlet.sink?.counter(this, amount);
   }
 
-  turnOver(): void {
+  rotateInterval(): void {
     this.closed = this.open;
     this.open = new Aggregate();
   }
@@ -57,7 +57,7 @@ export class GaugeSeries implements Gauge {
   readonly name: string;
   readonly labels: MetricLabels;
   value = 0;
-  /** Left out by a filter: kept, and not told. */
+  /** Whether a filter excludes this series. The value is then recorded but not forwarded. */
   muted = false;
   readonly #outlet: SampleSink;
 
@@ -67,14 +67,14 @@ export class GaugeSeries implements Gauge {
     this.#outlet = outlet;
   }
 
-  /** NaN, which would reach dashboards, counts as 0. */
+  /** Sets the value. Non-finite values are stored as 0, so that they do not reach dashboards. */
   set(value: number): void {
     this.value = Number.isFinite(value) ? value : 0;
     if (!this.muted) this.#outlet.sink?.gauge(this, this.value);
   }
 
-  turnOver(): void {
-    // a gauge keeps its value
+  rotateInterval(): void {
+    // A gauge keeps its value across intervals.
   }
 }
 
@@ -84,7 +84,7 @@ export class HistogramSeries implements Histogram {
   readonly labels: MetricLabels;
   open = new Aggregate();
   closed = new Aggregate();
-  /** Left out by a filter: neither kept nor told. */
+  /** Whether a filter excludes this series. Values are then neither recorded nor forwarded. */
   muted = false;
   readonly summary: SummarySeries;
   readonly #outlet: SampleSink;
@@ -103,7 +103,7 @@ export class HistogramSeries implements Histogram {
     this.#outlet.sink?.sample(this, value);
   }
 
-  turnOver(): void {
+  rotateInterval(): void {
     this.closed = this.open;
     this.open = new Aggregate();
   }

@@ -1,24 +1,27 @@
-import type { MetricsReport, MetricsSeries, MetricsView } from "./ports.ts";
+import type { MetricsReport, MetricsSeries, MetricsView } from "./interfaces.ts";
 
-/** Writes the latest metrics, a text of whole lines, whenever this process gets SIGUSR1. Consul docs, telemetry. */
+/** Writes the latest metrics as text on every SIGUSR1, as Consul does. */
 export function dumpMetricsOnSignal(view: MetricsView, write: (text: string) => void): Disposable {
   const dump = (): void => write(formatMetrics(view.report()));
   process.on("SIGUSR1", dump);
   return { [Symbol.dispose]: () => void process.off("SIGUSR1", dump) };
 }
 
-/** A line for each gauge (`G`), and for each counter (`C`) and sample (`S`) that saw anything in the interval, laid out as Consul's. */
+/**
+ * Formats metrics in Consul's layout: one line per gauge (`G`), and one per counter (`C`) or sample
+ * (`S`) that has values in the interval.
+ */
 export function formatMetrics({ Timestamp, Gauges, Counters, Samples }: MetricsReport): string {
-  const lines = Gauges.map((gauge) => `[G] '${nameOf(gauge)}': ${gauge.Value.toFixed(3)}`);
-  const seen = (kind: string, all: readonly MetricsSeries[]): void => {
-    for (const series of all) if (series.Count > 0) lines.push(`[${kind}] '${nameOf(series)}': ${formatSeries(series)}`);
+  const lines = Gauges.map((gauge) => `[G] '${formatName(gauge)}': ${gauge.Value.toFixed(3)}`);
+  const addActiveSeries = (kind: string, all: readonly MetricsSeries[]): void => {
+    for (const series of all) if (series.Count > 0) lines.push(`[${kind}] '${formatName(series)}': ${formatSeries(series)}`);
   };
-  seen("C", Counters);
-  seen("S", Samples);
+  addActiveSeries("C", Counters);
+  addActiveSeries("S", Samples);
   return lines.map((line) => `[${Timestamp}]${line}\n`).join("");
 }
 
-function nameOf({ Name, Labels }: Pick<MetricsSeries, "Name" | "Labels">): string {
+function formatName({ Name, Labels }: Pick<MetricsSeries, "Name" | "Labels">): string {
   return [Name, ...Object.values(Labels)].join(".").replaceAll(" ", "_");
 }
 

@@ -3,7 +3,7 @@ import { goTime } from "./go-time.ts";
 import { METRICS_INTERVAL_MS } from "./limits.ts";
 import { MetricFilter } from "./metric-filter.ts";
 import { CounterSeries, GaugeSeries, HistogramSeries, type MetricFamily, type MetricKind, type SampleSink, type Series } from "./metric-series.ts";
-import type { Clock, Counter, Gauge, Histogram, MetricLabels, Metrics, MetricsReport, MetricsView } from "./ports.ts";
+import type { Clock, Counter, Gauge, Histogram, MetricLabels, Metrics, MetricsReport, MetricsView } from "./interfaces.ts";
 import { SummarySeries } from "./summary.ts";
 import type { TelemetrySink } from "./telemetry/sink.ts";
 
@@ -14,8 +14,8 @@ export interface MetricsOptions {
 }
 
 /**
- * Everything that is counted, in two views of one truth: Consul's JSON (`consul.raft.apply`, the last ten seconds) and
- * Prometheus' text (`consul_raft_apply`, since the start).
+ * The metrics registry. Exposes the same data as Consul's JSON (`consul.raft.apply`, last ten
+ * seconds) and as Prometheus text (`consul_raft_apply`, since startup).
  */
 export class RealMetrics implements Metrics, MetricsView {
   readonly #options: MetricsOptions;
@@ -46,28 +46,33 @@ export class RealMetrics implements Metrics, MetricsView {
     return this.#declare("histogram", { name, help, labels }, make);
   }
 
-  /** Called before either view is read: sets gauges that are cheaper to ask for than to follow. */
+  /**
+   * Registers a callback that runs before metrics are read, for gauges that are cheaper to compute
+   * on demand.
+   */
   beforeReading(refresh: () => void): void {
     this.#beforeReading.push(refresh);
   }
 
-  /** Tells a program elsewhere of everything that is counted from now on. */
-  tell(sink: TelemetrySink): void {
+  /** Forwards all future values to an external sink. */
+  setSink(sink: TelemetrySink): void {
     this.#outlet.sink = sink;
   }
 
-  /** Sets gauges that are only set when they are asked for: for programs elsewhere, who never ask. */
+  /**
+   * Updates the on-demand gauges. Push-based sinks need this because they never read the metrics.
+   */
   refresh(): void {
     for (const refresh of this.#beforeReading) refresh();
   }
 
-  /** From now on leaves out what the filter does not pass. */
+  /** Replaces the filter and applies it to the existing series. */
   filter(filter: MetricFilter): void {
     this.#filter = filter;
     for (const series of this.#series.values()) series.muted = !this.#passes(series.name, series instanceof GaugeSeries ? "gauge" : "counter");
   }
 
-  /** A rule may name a gauge as it is shown, with the name of the host. */
+  /** Applies the filter. A rule can also match a gauge's name with the host name included. */
   #passes(name: string, kind: MetricKind): boolean {
     const { prefix, hostName } = this.#options;
     return this.#filter.passes([`${prefix}.${name}`, ...(hostName === undefined || kind !== "gauge" ? [] : [`${prefix}.${hostName}.${name}`])]);
@@ -77,11 +82,14 @@ export class RealMetrics implements Metrics, MetricsView {
     return `${this.#options.prefix}_${name}`.replaceAll(/[^a-zA-Z0-9_]/g, "_");
   }
 
-  /** Closes the interval when the wall clock has left it. To be called about once a second. */
-  turnOver(): void {
+  /**
+   * Starts a new interval if the wall clock has passed the current one. Call this about once per
+   * second.
+   */
+  rotateInterval(): void {
     const interval = this.#intervalNow();
     if (interval === this.#interval) return;
-    for (const series of this.#series.values()) series.turnOver();
+    for (const series of this.#series.values()) series.rotateInterval();
     this.#shown = this.#interval;
     this.#interval = interval;
   }
@@ -93,7 +101,7 @@ export class RealMetrics implements Metrics, MetricsView {
     const closed = this.#shown !== this.#interval;
     const gaugePrefix = hostName === undefined ? prefix : `${prefix}.${hostName}`;
     const show = (series: CounterSeries | HistogramSeries) =>
-      (closed ? series.closed : series.open).show(`${prefix}.${series.name}`, series.labels, METRICS_INTERVAL_MS);
+      (closed ? series.closed : series.open).toSeries(`${prefix}.${series.name}`, series.labels, METRICS_INTERVAL_MS);
     return {
       Timestamp: goTime(this.#shown * METRICS_INTERVAL_MS),
       Gauges: all
@@ -106,12 +114,13 @@ export class RealMetrics implements Metrics, MetricsView {
   }
 
   async prometheus(): Promise<{ readonly contentType: string; readonly text: string }> {
-    const { prometheusText } = await import("./prometheus.ts"); // an agent that nobody scrapes never loads the library
+    // Load the library only on the first scrape.
+    const { formatPrometheusText: prometheusText } = await import("./prometheus.ts");
     this.refresh();
     return prometheusText(this.#families.values());
   }
 
-  /** Gives the series that is there under this name and these labels, or makes it. */
+  /** Returns the series with this name and labels, creating it if necessary. */
   #declare<T extends Series>(kind: MetricKind, { name, help, labels }: Declaration, make: () => T): T {
     const key = `${kind} ${name} ${JSON.stringify(labels)}`;
     const known = this.#series.get(key);
@@ -120,7 +129,7 @@ export class RealMetrics implements Metrics, MetricsView {
     series.muted = !this.#passes(name, kind);
     const promName = this.#promName(name);
     const family = this.#families.get(promName) ?? { kind, name: promName, help, series: [] };
-    assert(family.kind === kind, `${name} is one kind of metric`);
+    assert(family.kind === kind, `${name} is already registered as a different kind of metric`);
     family.series.push(series);
     this.#families.set(promName, family);
     this.#series.set(key, series);

@@ -2,13 +2,16 @@ import { spawn } from "node:child_process";
 import dgram from "node:dgram";
 import net from "node:net";
 import { KvorumError } from "../util/errors.ts";
-import { boundDatagrams } from "./datagrams.ts";
+import { wrapDatagramSocket } from "./datagrams.ts";
 import { parseAddress } from "./dial/index.ts";
 import { RealNetwork } from "./network.ts";
-import type { Connection, ConnectionHandlers, DatagramHandlers, DatagramSocket, Listener } from "./ports.ts";
+import type { Connection, ConnectionHandlers, DatagramHandlers, DatagramSocket, Listener } from "./interfaces.ts";
 
-/** A process is in one network namespace, and its sockets stay where they were opened. So another process opens them there, hands them over and ends. */
-const OPEN = `
+/**
+ * Script for a helper process that opens a socket inside the namespace, passes it to the parent and
+ * exits. A socket stays in the namespace where it was created.
+ */
+const OPEN_SOCKET_SCRIPT = `
 const [kind, host, port] = process.argv.slice(1);
 const fail = (error) => process.send({ error: error.message }, () => process.exit(1));
 const give = (socket) => () => process.send({}, socket, () => process.exit(0));
@@ -20,11 +23,14 @@ if (kind === "udp") {
   server.listen({ host, port: Number(port) }, give(server));
 }`;
 
-/** A network of Linux beside that of this process: it listens there, with the right to do so. Connections that it begins are those of this process. */
+/**
+ * Listens in another Linux network namespace, which requires privileges. Outgoing connections still
+ * use this process's namespace.
+ */
 export class NamespaceNetwork extends RealNetwork {
   readonly #path: string;
 
-  /** `path`: of the namespace, such as `/run/netns/NAME`. */
+  /** `path` is the namespace file, such as `/run/netns/NAME`. */
   constructor(path: string) {
     super();
     this.#path = path;
@@ -33,7 +39,7 @@ export class NamespaceNetwork extends RealNetwork {
   override async bindDatagrams(address: string, handlers: DatagramHandlers): Promise<DatagramSocket> {
     const socket = await this.#open("udp", address);
     if (!(socket instanceof dgram.Socket)) throw new KvorumError("unavailable", `Cannot bind to ${address} in ${this.#path}`);
-    return boundDatagrams(socket, handlers);
+    return wrapDatagramSocket(socket, handlers);
   }
 
   override async listen(address: string, onConnection: (connection: Connection) => ConnectionHandlers): Promise<Listener> {
@@ -45,17 +51,18 @@ export class NamespaceNetwork extends RealNetwork {
   #open(kind: "udp" | "tcp", address: string): Promise<unknown> {
     const { host, port } = parseAddress(address);
     return new Promise((resolve, reject) => {
-      const fail = (why: string): void => reject(new KvorumError("unavailable", `Cannot listen on ${address} in ${this.#path}: ${why}`));
-      const args = [`--net=${this.#path}`, process.execPath, "-e", OPEN, kind, host, String(port)];
+      const fail = (reason: string): void => reject(new KvorumError("unavailable", `Cannot listen on ${address} in ${this.#path}: ${reason}`));
+      const args = [`--net=${this.#path}`, process.execPath, "-e", OPEN_SOCKET_SCRIPT, kind, host, String(port)];
       const child = spawn("nsenter", args, { stdio: ["ignore", "ignore", "pipe", "ipc"] });
-      let said = "";
-      child.stderr?.on("data", (chunk: Buffer) => (said += chunk.toString()));
+      let stderr = "";
+      child.stderr?.on("data", (chunk: Buffer) => (stderr += chunk.toString()));
       child.once("error", (error) => fail(error.message));
       child.once("message", (message, handle) => {
         if (handle === undefined || handle === null) fail(String((message as { readonly error?: string }).error));
         else resolve(handle);
       });
-      child.once("close", () => fail(said.trim())); // of no effect once it has given the socket
+      // Has no effect if the socket was already received.
+      child.once("close", () => fail(stderr.trim()));
     });
   }
 }

@@ -1,36 +1,39 @@
 import net from "node:net";
-import { KvorumError, messageOf } from "../util/errors.ts";
-import { bindAnswering } from "./answering-socket.ts";
+import { KvorumError, getErrorMessage } from "../util/errors.ts";
+import { bindReplySocket } from "./reply-socket.ts";
 import { ConnectError } from "./connect-error.ts";
 import { bindDatagrams } from "./datagrams.ts";
-import { connectTo, formatAddress, parseAddress, systemNames } from "./dial/index.ts";
+import { connectTo, formatAddress, parseAddress, systemResolver } from "./dial/index.ts";
 import { keepAlive } from "./keep-alive.ts";
 import { LISTEN_BACKLOG, SEND_HIGH_WATER_BYTES } from "./limits.ts";
-import type { Connection, ConnectionHandlers, DatagramHandlers, DatagramSocket, Listener, Network } from "./ports.ts";
+import type { Connection, ConnectionHandlers, DatagramHandlers, DatagramSocket, Listener, Network } from "./interfaces.ts";
 import { SocketConnection } from "./socket-connection.ts";
-import { systemCalls } from "./system-calls.ts";
+import { loadSystemCalls } from "./system-calls.ts";
 
-/** Datagrams that are questions. */
-const QUESTION_BYTES = 4_096;
+/** Default maximum size of a request datagram. */
+const REQUEST_MAX_BYTES = 4_096;
 
 const SOCKET_OPTIONS = {
   noDelay: true,
   highWaterMark: SEND_HIGH_WATER_BYTES,
 } as const;
 
-/** TCP of this machine: bytes go out at once, a vanished peer is noticed, and nobody is cut off for being idle; UDP and the system's resolver beside it. */
+/**
+ * The host's TCP, UDP and DNS resolution. TCP connections use no-delay and keepalive, and have no
+ * idle timeout.
+ */
 export class RealNetwork implements Network {
-  async bindDatagrams(address: string, handlers: DatagramHandlers, { answers = false, maxBytes = QUESTION_BYTES } = {}): Promise<DatagramSocket> {
+  async bindDatagrams(address: string, handlers: DatagramHandlers, { answers = false, maxBytes = REQUEST_MAX_BYTES } = {}): Promise<DatagramSocket> {
     const { host, port } = parseAddress(address);
-    const calls = answers && port > 0 && ["0.0.0.0", "::"].includes(host) ? await systemCalls() : undefined;
-    return calls === undefined ? bindDatagrams(address, handlers) : bindAnswering(calls, address, { handlers, maxBytes });
+    const calls = answers && port > 0 && ["0.0.0.0", "::"].includes(host) ? await loadSystemCalls() : undefined;
+    return calls === undefined ? bindDatagrams(address, handlers) : bindReplySocket(calls, address, { handlers, maxBytes });
   }
 
   async resolve(host: string): Promise<readonly string[]> {
     try {
-      return await systemNames.lookUp(host);
+      return await systemResolver.lookUp(host);
     } catch (error) {
-      throw new KvorumError("unavailable", `Cannot resolve "${host}": ${messageOf(error)}`, { cause: error });
+      throw new KvorumError("unavailable", `Cannot resolve "${host}": ${getErrorMessage(error)}`, { cause: error });
     }
   }
 
@@ -41,10 +44,10 @@ export class RealNetwork implements Network {
     onCancel?: (cancel: () => void) => void,
   ): Promise<Connection> {
     const { host, port } = parseAddress(address);
-    const given = new AbortController();
-    onCancel?.(() => given.abort(new Error("given up")));
+    const controller = new AbortController();
+    onCancel?.(() => controller.abort(new Error("given up")));
     try {
-      return attach(await connectTo(host, port, { timeoutMs, signal: given.signal, socket: SOCKET_OPTIONS }), handlers);
+      return attach(await connectTo(host, port, { timeoutMs, signal: controller.signal, socket: SOCKET_OPTIONS }), handlers);
     } catch (error) {
       throw new ConnectError(address, error);
     }
@@ -55,8 +58,11 @@ export class RealNetwork implements Network {
     return this.listenAt({ host, port, backlog: LISTEN_BACKLOG }, address, onConnection);
   }
 
-  /** `place`: an address, or a server that listens already, which is used up. `address` is for the message. */
-  protected listenAt(place: net.ListenOptions | net.Server, address: string, onConnection: (connection: Connection) => ConnectionHandlers): Promise<Listener> {
+  /**
+   * Listens on `target`, which is an address or a listening server whose handle is taken over.
+   * `address` is only used in error messages.
+   */
+  protected listenAt(target: net.ListenOptions | net.Server, address: string, onConnection: (connection: Connection) => ConnectionHandlers): Promise<Listener> {
     return new Promise((resolve, reject) => {
       const open = new Set<net.Socket>();
       const server = net.createServer({ ...SOCKET_OPTIONS, allowHalfOpen: true }, (socket) => {
@@ -65,11 +71,11 @@ export class RealNetwork implements Network {
         attach(socket, onConnection);
       });
       server.once("error", (error) => {
-        reject(new KvorumError("unavailable", `Cannot listen on ${address}: ${messageOf(error)}`, { cause: error }));
+        reject(new KvorumError("unavailable", `Cannot listen on ${address}: ${getErrorMessage(error)}`, { cause: error }));
       });
-      server.listen(place, () => {
+      server.listen(target, () => {
         server.removeAllListeners("error");
-        server.on("error", () => {}); // a failed accept concerns one caller, who sees it; the listener goes on
+        server.on("error", () => {}); // A failed accept affects only one client; keep listening.
         resolve(new RealListener(server, open));
       });
     });
@@ -88,7 +94,7 @@ class RealListener implements Listener {
     this.#open = open;
   }
 
-  /** Stops listening and closes the connections that came in through it. */
+  /** Stops listening and closes all accepted connections. */
   async [Symbol.asyncDispose](): Promise<void> {
     const closed = new Promise<void>((resolve) => this.#server.close(() => resolve()));
     for (const socket of this.#open) socket.destroy();

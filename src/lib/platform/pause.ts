@@ -1,6 +1,6 @@
-import type { Clock } from "./ports.ts";
+import type { Clock } from "./interfaces.ts";
 
-/** Resolves after so many milliseconds, or as soon as the signal is given. */
+/** Resolves after `ms`, or as soon as `signal` aborts. */
 export function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {

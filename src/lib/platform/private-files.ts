@@ -1,58 +1,59 @@
 import { chmod, chown, lstat, mkdir, open, rm, rmdir, stat, statfs } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { KvorumError, messageOf } from "../util/errors.ts";
-import type { PrivateFiles } from "./outside-ports.ts";
+import { KvorumError, getErrorMessage } from "../util/errors.ts";
+import type { PrivateFiles } from "./host-interfaces.ts";
 
-/** Kinds of file systems that live in memory alone: tmpfs and ramfs. Linux, `statfs`. */
+/** Linux `statfs` types of the in-memory file systems tmpfs and ramfs. */
 const IN_MEMORY = [0x01021994, 0x858458f6];
-/** Others may pass through such a folder, and see nothing of it. */
-const PASSAGE = 0o711;
+/** Lets other users traverse a directory but not list it. */
+const TRAVERSE_ONLY_MODE = 0o711;
 
 interface Owner {
   readonly uid: number;
   readonly gid: number;
 }
 
-/** Files of this machine with owner and mode. */
+/** Writes local files with a specific owner and mode. */
 export class RealPrivateFiles implements PrivateFiles {
   readonly fixedOwner = process.getuid?.() === 0 ? undefined : { uid: process.getuid?.() ?? -1, gid: process.getgid?.() ?? -1 };
 
   async memoryFolder(name: string): Promise<string | undefined> {
     const uid = process.getuid?.() ?? 0;
-    for (const above of [process.env["XDG_RUNTIME_DIR"], uid === 0 ? "/run" : undefined, "/dev/shm"]) {
-      if (above === undefined || above === "" || !(await isInMemory(above))) continue;
-      const folder = join(above, name);
+    for (const parent of [process.env["XDG_RUNTIME_DIR"], uid === 0 ? "/run" : undefined, "/dev/shm"]) {
+      if (parent === undefined || parent === "" || !(await isInMemory(parent))) continue;
+      const directory = join(parent, name);
       try {
-        await mkdir(folder, { recursive: true, mode: PASSAGE });
-        const found = await lstat(folder);
+        await mkdir(directory, { recursive: true, mode: TRAVERSE_ONLY_MODE });
+        const found = await lstat(directory);
         if (!found.isDirectory() || found.uid !== uid) continue;
-        await rmdir(folder).catch(() => undefined); // it has files, or comes back with the first one
-        return folder;
+        // Fails if not empty. An empty directory is recreated with its first file.
+        await rmdir(directory).catch(() => undefined);
+        return directory;
       } catch {
-        // another user's, or none that may be written: the next one
+        // Not writable, or owned by another user. Try the next location.
       }
     }
     return undefined;
   }
 
   async makeFolder(path: string, owner: Owner): Promise<void> {
-    await attempt(path, async () => {
-      await mkdir(dirname(path), { recursive: true, mode: PASSAGE });
+    await withDiskError(path, async () => {
+      await mkdir(dirname(path), { recursive: true, mode: TRAVERSE_ONLY_MODE });
       await mkdir(path, { recursive: true, mode: 0o700 });
-      await give(path, owner);
+      await ensureOwner(path, owner);
       await chmod(path, 0o700);
     });
   }
 
   async write(path: string, content: Uint8Array, { mode, ...owner }: Owner & { readonly mode: number }): Promise<void> {
-    await attempt(path, async () => {
-      await mkdir(dirname(path), { recursive: true, mode: PASSAGE });
+    await withDiskError(path, async () => {
+      await mkdir(dirname(path), { recursive: true, mode: TRAVERSE_ONLY_MODE });
       // Without root, a read-only file from an earlier attempt cannot be opened for writing.
       if (this.fixedOwner !== undefined) await rm(path, { force: true });
-      // The same file as before, where there is one: a container may have it already.
+      // Overwrite an existing file in place, because a container may already have it mounted.
       await using file = await open(path, "w", 0o600);
       await file.writeFile(content);
-      await give(path, owner);
+      await ensureOwner(path, owner);
       await chmod(path, mode);
     });
   }
@@ -62,24 +63,24 @@ export class RealPrivateFiles implements PrivateFiles {
   }
 }
 
-async function isInMemory(folder: string): Promise<boolean> {
+async function isInMemory(directory: string): Promise<boolean> {
   try {
-    return IN_MEMORY.includes((await statfs(folder)).type);
+    return IN_MEMORY.includes((await statfs(directory)).type);
   } catch {
-    return false; // not there
+    return false; // The directory does not exist.
   }
 }
 
-/** Whose it is already needs no right to give things away. */
-async function give(path: string, { uid, gid }: Owner): Promise<void> {
+/** Changes the owner only if it differs, because `chown` needs privileges. */
+async function ensureOwner(path: string, { uid, gid }: Owner): Promise<void> {
   const now = await stat(path);
   if ((uid !== -1 && uid !== now.uid) || (gid !== -1 && gid !== now.gid)) await chown(path, uid, gid);
 }
 
-async function attempt(path: string, run: () => Promise<void>): Promise<void> {
+async function withDiskError(path: string, run: () => Promise<void>): Promise<void> {
   try {
     await run();
   } catch (error) {
-    throw new KvorumError("disk", `Cannot write "${path}": ${messageOf(error)}`, { cause: error });
+    throw new KvorumError("disk", `Cannot write "${path}": ${getErrorMessage(error)}`, { cause: error });
   }
 }

@@ -1,30 +1,33 @@
 import { readFile } from "node:fs/promises";
 
 /**
- * Names a process so that a later one of the same number is not taken for it: `pid start boot`, the start in clock ticks since the boot. Both are 0 on a system
- * without /proc, where the pid alone must do.
+ * Returns an identity that survives PID reuse: `pid start boot`, where `start` is the start time in
+ * clock ticks since boot and `boot` is the boot ID. Both are 0 on systems without /proc.
  */
 export async function describeProcess(pid: number): Promise<string> {
   const status = await readText(`/proc/${pid}/stat`);
   const boot = await readText("/proc/sys/kernel/random/boot_id");
-  // the second field is the program's name in brackets, which may hold anything; the start time is the 20th after it
+  // The second field is the command name in parentheses and can contain any character. The start
+  // time is the 20th field after it.
   const start = status?.slice(status.lastIndexOf(")") + 2).split(" ")[19];
   return `${pid} ${start ?? 0} ${boot?.trim() ?? 0}\n`;
 }
 
-/** Whether the process that was described lives. */
-export async function isAlive(described: string): Promise<boolean> {
-  const pid = Number.parseInt(described, 10);
+/** Reports whether the process with this identity is still running. */
+export async function isAlive(identity: string): Promise<boolean> {
+  const pid = Number.parseInt(identity, 10);
   if (!Number.isSafeInteger(pid) || pid <= 0) return false;
   try {
     process.kill(pid, 0);
   } catch (error) {
     if (!(error instanceof Error && "code" in error && error.code === "EPERM")) return false;
   }
-  return (await describeProcess(pid)) === described && !(await isZombie(pid));
+  return (await describeProcess(pid)) === identity && !(await isZombie(pid));
 }
 
-/** A process that has ended and whose parent has not asked yet: it holds nothing any more. */
+/**
+ * Reports whether a process has exited but not yet been reaped. Such a process holds no resources.
+ */
 async function isZombie(pid: number): Promise<boolean> {
   const status = await readText(`/proc/${pid}/stat`);
   const state = status?.slice(status.lastIndexOf(")") + 2)[0];
@@ -35,6 +38,6 @@ async function readText(path: string): Promise<string | undefined> {
   try {
     return await readFile(path, "utf8");
   } catch {
-    return undefined; // gone, or not to be read: either way there is nothing to learn from it
+    return undefined; // Missing or unreadable.
   }
 }

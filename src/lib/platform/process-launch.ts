@@ -1,8 +1,8 @@
 import { execFile } from "node:child_process";
 import { existsSync, readFileSync } from "node:fs";
 import { promisify } from "node:util";
-import { KvorumError, messageOf } from "../util/errors.ts";
-import type { Account, ProcessPlace, ProcessRestrictions } from "./outside-ports.ts";
+import { KvorumError, getErrorMessage } from "../util/errors.ts";
+import type { Account, ProcessContext, ProcessRestrictions } from "./host-interfaces.ts";
 
 /** The search path for programs when PATH is not set. */
 export const DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -24,13 +24,13 @@ export interface Launch {
  * The variables travel as the values of E0, E1, ... and are unpacked in the last step. They cannot
  * affect the privileged steps (PATH, LD_PRELOAD), no shell filters them, and `ps` cannot see them.
  */
-export async function buildLaunch(command: readonly string[], env: Readonly<Record<string, string>>, place: ProcessPlace): Promise<Launch> {
+export async function buildLaunch(command: readonly string[], env: Readonly<Record<string, string>>, context: ProcessContext): Promise<Launch> {
   const packed = Object.fromEntries(Object.entries(env).map(([name, value], index) => [`E${index}`, `${name}=${value}`]));
   const references = Object.keys(packed).map((name) => `"\${${name}}"`);
   const unpack = ["-i", "--", ...references].join(" ");
   const withEnv = (await supportsSplitString()) ? [ENV, "-S", unpack] : ["/bin/sh", "-c", `exec ${ENV} ${unpack} "$@"`, "sh"];
-  const restrict = [...ulimitPrefix(place.restrictions), ...privilegePrefix(place)];
-  if (place.restrictions !== undefined) await checkPrefix(restrict);
+  const restrict = [...ulimitPrefix(context.restrictions), ...privilegePrefix(context)];
+  if (context.restrictions !== undefined) await checkPrefix(restrict);
   // env(1) would take a program whose path contains "=" for another variable.
   const guard = command[0]?.includes("=") === true ? [findTool("nice"), "-n", "0"] : [];
   return {
@@ -56,7 +56,7 @@ function ambientAdminCapabilities(): bigint {
   return ambient;
 }
 
-function privilegePrefix({ user, restrictions }: Partial<ProcessPlace>): readonly string[] {
+function privilegePrefix({ user, restrictions }: Partial<ProcessContext>): readonly string[] {
   const options = process.getuid?.() === 0 ? rootOptions(user, restrictions) : unprivilegedOptions(user, restrictions);
   return options.length === 0 ? [] : [findTool("setpriv"), ...options, "--"];
 }
@@ -119,7 +119,7 @@ async function checkPrefix([program, ...args]: readonly string[]): Promise<void>
     await promisify(execFile)(program, [...args, "/bin/sh", "-c", ":"], { env: {} });
   } catch (error) {
     const stderr = error instanceof Error && "stderr" in error ? String(error.stderr).trim() : "";
-    throw new KvorumError("unavailable", `Cannot apply the task's ulimits and capabilities: ${stderr || messageOf(error)}`, { cause: error });
+    throw new KvorumError("unavailable", `Cannot apply the task's ulimits and capabilities: ${stderr || getErrorMessage(error)}`, { cause: error });
   }
 }
 

@@ -1,7 +1,7 @@
 import { execFile } from "node:child_process";
 import { readdir, readFile } from "node:fs/promises";
 import { promisify } from "node:util";
-import { codeOf } from "./dial/index.ts";
+import { getSystemErrorCode } from "./dial/index.ts";
 import { PROCESS_SCAN_BATCH } from "./limits.ts";
 
 /** A live process of this machine. */
@@ -32,7 +32,7 @@ export function listProcesses(): Promise<readonly ProcessEntry[]> {
 }
 
 /** Returns the parent of a process, or `undefined` if the process has exited. */
-export async function parentOf(pid: number): Promise<number | undefined> {
+export async function getParentPid(pid: number): Promise<number | undefined> {
   if (process.platform === "linux") return (await readStat(pid))?.parent;
   return (await listProcesses()).find((entry) => entry.pid === pid)?.parent;
 }
@@ -82,7 +82,7 @@ async function readProc(pid: number, name: string): Promise<string> {
     return await readFile(`/proc/${pid}/${name}`, "latin1");
   } catch (error) {
     // Running out of file descriptors must not look like a process that has exited.
-    if (codeOf(error) === "EMFILE" || codeOf(error) === "ENFILE") throw error;
+    if (getSystemErrorCode(error) === "EMFILE" || getSystemErrorCode(error) === "ENFILE") throw error;
     return "";
   }
 }

@@ -3,9 +3,9 @@ import { getHeapSpaceStatistics, getHeapStatistics } from "node:v8";
 import { KvorumError } from "../util/errors.ts";
 import { type JsonObject, writeJson } from "../util/json.ts";
 import { Timer } from "./dial/index.ts";
-import type { Profiler } from "./outside-ports.ts";
+import type { Profiler } from "./host-interfaces.ts";
 
-/** This process, seen by V8's own tools. Between two profiles they cost nothing. */
+/** Profiles this process with V8's built-in tools. There is no overhead between profiles. */
 export class RealProfiler implements Profiler {
   #busy = false;
 

@@ -2,8 +2,11 @@ import { Counter, Gauge, type MetricObjectWithValues, type MetricValue, Registry
 import { unreachable } from "../util/assert.ts";
 import { CounterSeries, GaugeSeries, HistogramSeries, type MetricFamily } from "./metric-series.ts";
 
-/** Metrics in Prometheus' text format. The registry is built for each scrape, so that counting costs no more than an addition. */
-export async function prometheusText(families: Iterable<MetricFamily>): Promise<{ readonly contentType: string; readonly text: string }> {
+/**
+ * Formats metrics as Prometheus text. The registry is built per scrape, so that recording a value
+ * costs only an addition.
+ */
+export async function formatPrometheusText(families: Iterable<MetricFamily>): Promise<{ readonly contentType: string; readonly text: string }> {
   const registry = new Registry();
   for (const { kind, name, help, series: all } of families) {
     const series = all.filter(({ muted }) => !muted);
@@ -21,7 +24,7 @@ export async function prometheusText(families: Iterable<MetricFamily>): Promise<
         break;
       }
       case "histogram":
-        new GivenSummary(options).values = series.flatMap((one) => (one instanceof HistogramSeries ? one.summary.show(name) : []));
+        new PrecomputedSummary(options).values = series.flatMap((one) => (one instanceof HistogramSeries ? one.summary.toMetricValues(name) : []));
         break;
       default:
         unreachable(kind);
@@ -30,8 +33,8 @@ export async function prometheusText(families: Iterable<MetricFamily>): Promise<
   return { contentType: registry.contentType, text: await registry.metrics() };
 }
 
-/** A summary whose quantiles were computed elsewhere. */
-class GivenSummary extends Summary<string> {
+/** A summary with precomputed quantiles. */
+class PrecomputedSummary extends Summary<string> {
   values: MetricValue<string>[] = [];
 
   override async get(): Promise<MetricObjectWithValues<MetricValue<string>>> {

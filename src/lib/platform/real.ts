@@ -5,7 +5,7 @@ import { realClock } from "./clock.ts";
 import { RealDetachedProcesses } from "./detached.ts";
 import { RealFiles } from "./files.ts";
 import { RealGrowingFiles } from "./growing-files.ts";
-import { RealLimitedGroups } from "./limited-groups.ts";
+import { RealCgroups } from "./cgroups.ts";
 import { RealLogHub } from "./log.ts";
 import { formatLogJson, formatLogLine } from "./log-format.ts";
 import { LoopLagProbe } from "./loop-lag.ts";
@@ -18,46 +18,49 @@ import type {
   DetachedProcesses,
   GrowingFiles,
   GrpcClient,
-  LimitedGroups,
+  Cgroups,
   Machine,
   PrivateFiles,
   Processes,
   Profiler,
   WebClient,
-} from "./outside-ports.ts";
-import type { LogLevel, LoopLag, MetricsView, Platform, Signals } from "./ports.ts";
+} from "./host-interfaces.ts";
+import type { LogLevel, LoopLag, MetricsView, Platform, Signals } from "./interfaces.ts";
 import { RealPrivateFiles } from "./private-files.ts";
 import { RealProcesses } from "./processes.ts";
 import { RealProfiler } from "./profiler.ts";
 import { SystemRandom } from "./random.ts";
 import { declareRuntimeMetrics } from "./runtime-metrics.ts";
 import { processSignals } from "./signals.ts";
-import { Sending, type TelemetryTargets } from "./telemetry/sending.ts";
+import { TelemetryExporter, type TelemetryTargets } from "./telemetry/exporter.ts";
 import { RealWebClient } from "./web-client.ts";
 
 export interface RealPlatformOptions {
   readonly log: {
     readonly level: LogLevel;
-    /** One JSON object a line instead of Consul's text. */
+    /** Writes one JSON object per line instead of Consul's text format. */
     readonly json?: boolean;
-    /** Gets each line with its line end. Must not throw. */
+    /** Receives each line, including its newline. Must not throw. */
     readonly write: (text: string, level: LogLevel) => void;
   };
-  /** Gets who changed what, each record with its line end. Must not throw. */
+  /** Receives each audit record, including its newline. Must not throw. */
   readonly audit?: ((text: string) => void) | undefined;
   readonly metrics?: {
-    /** First part of every name, `consul` when not given (`telemetry.metrics_prefix`). */
+    /** Prefix of all metric names (`telemetry.metrics_prefix`). Defaults to `consul`. */
     readonly prefix?: string;
-    /** Second part of the gauges' names in the JSON output, as in Consul; left out when not given (`telemetry.disable_hostname`). */
+    /**
+     * Inserted after the prefix in gauge names in the JSON output, as in Consul. Omit it for
+     * `telemetry.disable_hostname`.
+     */
     readonly hostName?: string;
-    /** What is kept at all (`telemetry.prefix_filter`); everything when not given. */
+    /** Selects the metrics to record (`telemetry.prefix_filter`). Defaults to all. */
     readonly rules?: MetricRules;
-    /** Programs that are told of what is counted; none when not given. */
+    /** External sinks that receive the metrics. Defaults to none. */
     readonly targets?: TelemetryTargets;
   };
 }
 
-/** This machine as a platform, and what only a real process has. */
+/** The production platform, with additional services that simulations do not provide. */
 export interface RealPlatform extends Platform {
   readonly metricsView: MetricsView;
   readonly loopLag: LoopLag;
@@ -66,20 +69,20 @@ export interface RealPlatform extends Platform {
   readonly detached: DetachedProcesses;
   readonly privateFiles: PrivateFiles;
   readonly accounts: Accounts;
-  readonly limitedGroups: LimitedGroups;
+  readonly limitedGroups: Cgroups;
   readonly growingFiles: GrowingFiles;
   readonly web: WebClient;
   readonly grpc: GrpcClient;
   readonly machine: Machine;
   readonly profiler: Profiler;
-  /** Changes what `log.write` gets from now on (`log_level` in a reload). */
+  /** Changes the minimum level passed to `log.write`, when `log_level` is reloaded. */
   setLogLevel(level: LogLevel): void;
-  /** Changes which metrics are kept from now on (`telemetry.prefix_filter` in a reload). */
+  /** Replaces the metric filter, when `telemetry.prefix_filter` is reloaded. */
   setMetricRules(rules: MetricRules): void;
 }
 
-/** The platform a node runs on in the world. Timers and observers of its own end with `scope`. */
-export function realPlatform(scope: Scope, options: RealPlatformOptions): RealPlatform {
+/** Creates the production platform. Its timers and observers stop when `scope` closes. */
+export function createRealPlatform(scope: Scope, options: RealPlatformOptions): RealPlatform {
   const log = new RealLogHub(realClock, "agent");
   const format = options.log.json === true ? formatLogJson : formatLogLine;
   const listen = (level: LogLevel): Disposable => log.listen(level, (line) => options.log.write(`${format(line)}\n`, line.level));
@@ -90,11 +93,11 @@ export function realPlatform(scope: Scope, options: RealPlatformOptions): RealPl
   if (options.metrics?.rules !== undefined) metrics.filter(new MetricFilter(options.metrics.rules));
   scope.use(declareRuntimeMetrics(metrics));
   const network = new RealNetwork();
-  const loopLag = scope.use(new LoopLagProbe(metrics.histogram("runtime.loop_lag", "How late the event loop ran, milliseconds")));
+  const loopLag = scope.use(new LoopLagProbe(metrics.histogram("runtime.loop_lag", "Event-loop lag in milliseconds")));
   const { targets } = options.metrics ?? {};
   if (targets !== undefined && [targets.statsdAddress, targets.dogstatsdAddress, targets.statsiteAddress].some((address) => address !== "")) {
     const style = { prefix: options.metrics?.prefix ?? "consul", hostName: options.metrics?.hostName };
-    metrics.tell(scope.use(new Sending({ targets, style, network, clock: realClock, logger: log.logger.named("telemetry"), metrics })));
+    metrics.setSink(scope.use(new TelemetryExporter({ targets, style, network, clock: realClock, logger: log.logger.named("telemetry"), metrics })));
   }
   const { audit } = options;
   return {
@@ -112,10 +115,10 @@ export function realPlatform(scope: Scope, options: RealPlatformOptions): RealPl
     detached: new RealDetachedProcesses(),
     privateFiles: new RealPrivateFiles(),
     accounts: new RealAccounts(),
-    limitedGroups: new RealLimitedGroups(),
+    limitedGroups: new RealCgroups(),
     growingFiles: new RealGrowingFiles(),
     web: new RealWebClient(),
-    grpc: grpcWhenNeeded,
+    grpc: lazyGrpcClient,
     machine: new RealMachine(),
     profiler: new RealProfiler(),
     setLogLevel(level) {
@@ -126,8 +129,8 @@ export function realPlatform(scope: Scope, options: RealPlatformOptions): RealPl
   };
 }
 
-/** HTTP/2 is read with the first check that needs it: most agents have none, and start sooner. */
-const grpcWhenNeeded: GrpcClient = {
+/** Loads HTTP/2 on the first call. Most agents have no gRPC checks and start faster without it. */
+const lazyGrpcClient: GrpcClient = {
   call: async (request) => {
     const { RealGrpcClient } = await import("./grpc-client.ts");
     return new RealGrpcClient().call(request);

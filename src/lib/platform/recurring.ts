@@ -1,29 +1,35 @@
-import { passBugs } from "../util/assert.ts";
-import type { Clock } from "./ports.ts";
+import { crashOnBug } from "../util/assert.ts";
+import type { Clock } from "./interfaces.ts";
 
 export interface RecurringOptions {
   readonly clock: Pick<Clock, "after">;
   readonly run: () => Promise<void> | void;
-  /** Milliseconds from the end of a run to the beginning of the next. */
+  /** Returns the delay between the end of one run and the start of the next. */
   readonly pauseMs: () => number;
-  /** Hears of a run that failed. The next one comes all the same. */
+  /** Called when a run fails. The next run is still scheduled. */
   readonly failed: (error: unknown) => void;
 }
 
-/** Does something again and again, one run at a time, from the first call of `next` until it is disposed. A fault in Kvorum itself stops the process. */
-export class Recurring implements Disposable {
-  readonly #with: RecurringOptions;
+/**
+ * Runs a task repeatedly, one run at a time, from the first call to `next` until disposed. A
+ * `BugError` stops the process.
+ */
+export class RecurringTask implements Disposable {
+  readonly #options: RecurringOptions;
   #timer: Disposable | undefined;
   #running = false;
   #stopped = false;
-  /** When the run that is under way is to be followed by another one. */
+  /** Delay that was requested during the current run. Overrides `pauseMs` once. */
   #nextMs: number | undefined;
 
   constructor(options: RecurringOptions) {
-    this.#with = options;
+    this.#options = options;
   }
 
-  /** The next run begins in so many milliseconds, whenever it was due; where one is under way, so long after its end. */
+  /**
+   * Reschedules the next run to start in `ms`, or `ms` after the current run ends if one is in
+   * progress.
+   */
   next(ms: number): void {
     if (this.#stopped) return;
     if (this.#running) {
@@ -31,7 +37,7 @@ export class Recurring implements Disposable {
       return;
     }
     this.#timer?.[Symbol.dispose]();
-    this.#timer = this.#with.clock.after(ms, () => void this.#run());
+    this.#timer = this.#options.clock.after(ms, () => void this.#run());
   }
 
   [Symbol.dispose](): void {
@@ -39,17 +45,20 @@ export class Recurring implements Disposable {
     this.#timer?.[Symbol.dispose]();
   }
 
-  /** Nobody waits for it: what `failed` or `pauseMs` throws stops the process. */
+  /**
+   * Runs the task once. This is never awaited, so an exception from `failed` or `pauseMs` stops the
+   * process.
+   */
   async #run(): Promise<void> {
     this.#running = true;
     this.#nextMs = undefined;
     try {
-      await this.#with.run();
+      await this.#options.run();
     } catch (error) {
-      passBugs(error);
-      if (!this.#stopped) this.#with.failed(error);
+      crashOnBug(error);
+      if (!this.#stopped) this.#options.failed(error);
     }
     this.#running = false;
-    this.next(this.#nextMs ?? this.#with.pauseMs());
+    this.next(this.#nextMs ?? this.#options.pauseMs());
   }
 }

@@ -1,10 +1,10 @@
-const NOTHING = new Float64Array(0);
+const EMPTY = new Float64Array(0);
 
-/** A fair random sample of a stream of numbers, of bounded size. */
+/** A fixed-size uniform random sample of a stream of numbers (reservoir sampling). */
 export class Reservoir {
   readonly #size: number;
-  /** Allocated with the first value: most series never get one. */
-  #kept = NOTHING;
+  /** Allocated lazily, because most series never receive a value. */
+  #samples = EMPTY;
   #seen = 0;
 
   constructor(size: number) {
@@ -12,14 +12,14 @@ export class Reservoir {
   }
 
   add(value: number): void {
-    if (this.#kept === NOTHING) this.#kept = new Float64Array(this.#size);
-    const at = this.#seen < this.#kept.length ? this.#seen : Math.floor(Math.random() * (this.#seen + 1));
+    if (this.#samples === EMPTY) this.#samples = new Float64Array(this.#size);
+    const at = this.#seen < this.#samples.length ? this.#seen : Math.floor(Math.random() * (this.#seen + 1));
     this.#seen++;
-    if (at < this.#kept.length) this.#kept[at] = value;
+    if (at < this.#samples.length) this.#samples[at] = value;
   }
 
   values(): Float64Array {
-    return this.#kept.subarray(0, Math.min(this.#seen, this.#kept.length));
+    return this.#samples.subarray(0, Math.min(this.#seen, this.#samples.length));
   }
 
   clear(): void {
@@ -27,7 +27,7 @@ export class Reservoir {
   }
 }
 
-/** The value below which a share `quantile` (0 to 1) of the sorted values lies; 0 when there are none. */
-export function quantileOf(sorted: Float64Array, quantile: number): number {
+/** Returns the given quantile (0 to 1) of the sorted values, or 0 if there are none. */
+export function computeQuantile(sorted: Float64Array, quantile: number): number {
   return sorted[Math.min(sorted.length - 1, Math.floor(quantile * sorted.length))] ?? 0;
 }

@@ -1,22 +1,22 @@
 import { readdirSync } from "node:fs";
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapStatistics } from "node:v8";
-import { untilAligned } from "./aligned.ts";
+import { msUntilNextPeriod } from "./aligned.ts";
 import type { RealMetrics } from "./metrics.ts";
 
-const TURN_OVER_EVERY_MS = 1000;
+const ROTATE_INTERVAL_MS = 1000;
 
-/** Declares what is to be known of the process itself, under the names of Consul's runtime metrics where there is a counterpart. */
+/** Registers the process's runtime metrics, using Consul's names where an equivalent exists. */
 export function declareRuntimeMetrics(metrics: RealMetrics): Disposable {
   declareMemory(metrics);
   declareProcess(metrics);
   const gc = observeGarbageCollection(metrics);
-  const later = (): NodeJS.Timeout => setTimeout(turnOver, untilAligned(performance.now(), TURN_OVER_EVERY_MS)).unref();
-  const turnOver = (): void => {
-    timer = later();
-    metrics.turnOver();
+  const schedule = (): NodeJS.Timeout => setTimeout(rotate, msUntilNextPeriod(performance.now(), ROTATE_INTERVAL_MS)).unref();
+  const rotate = (): void => {
+    timer = schedule();
+    metrics.rotateInterval();
   };
-  let timer = later();
+  let timer = schedule();
   return {
     [Symbol.dispose]() {
       gc.disconnect();
@@ -27,8 +27,8 @@ export function declareRuntimeMetrics(metrics: RealMetrics): Disposable {
 
 function declareMemory(metrics: RealMetrics): void {
   const used = metrics.gauge("runtime.alloc_bytes", "Bytes of heap in use");
-  const total = metrics.gauge("runtime.sys_bytes", "Bytes of memory the process holds (resident set)");
-  const limit = metrics.gauge("runtime.heap_limit_bytes", "Bytes at which the heap is full");
+  const total = metrics.gauge("runtime.sys_bytes", "Resident set size in bytes");
+  const limit = metrics.gauge("runtime.heap_limit_bytes", "Heap size limit in bytes");
   const outside = metrics.gauge("runtime.external_bytes", "Bytes of buffers outside the heap");
   metrics.beforeReading(() => {
     const memory = process.memoryUsage();
@@ -40,11 +40,11 @@ function declareMemory(metrics: RealMetrics): void {
 }
 
 function declareProcess(metrics: RealMetrics): void {
-  const cpu = metrics.gauge("process.cpu_seconds", "Processor time used since the start, user and system, seconds");
-  const started = metrics.gauge("process.start_time_seconds", "When the process started, seconds since 1970");
-  const openFiles = metrics.gauge("process.open_fds", "Open file descriptors; 0 where the system does not tell");
-  const busy = metrics.gauge("runtime.loop_utilization", "Share of time the event loop was busy since the start, 0 to 1");
-  const info = metrics.gauge("runtime.info", "Always 1; the label tells the version of Node", { version: process.version });
+  const cpu = metrics.gauge("process.cpu_seconds", "User and system CPU time since startup, in seconds");
+  const started = metrics.gauge("process.start_time_seconds", "Process start time in Unix seconds");
+  const openFiles = metrics.gauge("process.open_fds", "Open file descriptors, or 0 if the system does not report them");
+  const busy = metrics.gauge("runtime.loop_utilization", "Fraction of time the event loop has been busy since startup, from 0 to 1");
+  const info = metrics.gauge("runtime.info", "Always 1; the label holds the Node version", { version: process.version });
   started.set(Math.round(Date.now() / 1000 - process.uptime()));
   metrics.beforeReading(() => {
     const { user, system } = process.cpuUsage();
@@ -56,9 +56,9 @@ function declareProcess(metrics: RealMetrics): void {
 }
 
 function observeGarbageCollection(metrics: RealMetrics): PerformanceObserver {
-  const pause = metrics.histogram("runtime.gc_pause_ns", "Pauses for garbage collection, nanoseconds");
-  const pauses = metrics.gauge("runtime.total_gc_pause_ns", "All pauses for garbage collection since the start, nanoseconds");
-  const runs = metrics.gauge("runtime.total_gc_runs", "Garbage collections since the start");
+  const pause = metrics.histogram("runtime.gc_pause_ns", "Garbage collection pauses in nanoseconds");
+  const pauses = metrics.gauge("runtime.total_gc_pause_ns", "Total garbage collection pause time since startup, in nanoseconds");
+  const runs = metrics.gauge("runtime.total_gc_runs", "Garbage collections since startup");
   let totalNs = 0;
   let count = 0;
   const observer = new PerformanceObserver((list) => {
@@ -78,6 +78,6 @@ function countOpenFiles(): number {
   try {
     return readdirSync("/proc/self/fd").length;
   } catch {
-    return 0; // no /proc on this system: said in the help text
+    return 0; // This system has no /proc.
   }
 }

@@ -1,8 +1,8 @@
-import type { Signals, StopSignal } from "./ports.ts";
+import type { Signals, StopSignal } from "./interfaces.ts";
 
 const STOP_SIGNALS: readonly StopSignal[] = ["SIGINT", "SIGTERM", "SIGHUP"];
 
-/** The signals of this process. The system's own handling comes back when the last listener has gone. */
+/** This process's signals. Default handling is restored when the last listener is removed. */
 export const processSignals: Signals = {
   onSignal(listener) {
     const handlers = STOP_SIGNALS.map((signal) => ({ signal, run: () => listener(signal) }));

@@ -1,17 +1,17 @@
 import type { Socket } from "node:net";
 import { assert } from "../util/assert.ts";
 import { formatAddress } from "./dial/index.ts";
-import type { Connection, ConnectionHandlers, TlsHandshake } from "./ports.ts";
+import type { Connection, ConnectionHandlers, TlsHandshake } from "./interfaces.ts";
 import type { TlsPeer } from "./tls-context.ts";
 
-/** A TCP connection of this machine, which can go on by TLS. */
+/** A TCP connection that can be upgraded to TLS. */
 export class SocketConnection implements Connection {
   readonly remote: string;
   readonly local: string;
   #socket: Socket;
   #handlers: ConnectionHandlers | undefined;
   #failure: Error | undefined;
-  #shaking = false;
+  #isHandshaking = false;
 
   constructor(socket: Socket) {
     this.#socket = socket;
@@ -23,15 +23,16 @@ export class SocketConnection implements Connection {
     return this.#socket.writableLength;
   }
 
-  /** Events come to these from now on. */
+  /** Starts delivering events to `handlers`. */
   open(handlers: ConnectionHandlers): void {
     this.#handlers = handlers;
-    this.#follow(this.#socket);
-    if (!this.#shaking) this.#listen();
+    this.#watchClose(this.#socket);
+    if (!this.#isHandshaking) this.#listen();
   }
 
   write(bytes: Uint8Array): boolean {
-    if (this.#shaking || this.#socket.destroyed || this.#socket.writableEnded) return false; // onClose tells, or told
+    // Closure is reported through onClose.
+    if (this.#isHandshaking || this.#socket.destroyed || this.#socket.writableEnded) return false;
     return this.#socket.write(bytes);
   }
 
@@ -52,39 +53,39 @@ export class SocketConnection implements Connection {
   }
 
   secure({ context, first, serverName, onSecure }: TlsHandshake): void {
-    assert(!this.#shaking, "a connection changes to TLS once");
+    assert(!this.#isHandshaking, "only one TLS handshake may run on a connection");
     const tcp = this.#socket;
-    this.#shaking = true;
+    this.#isHandshaking = true;
     for (const event of ["data", "drain", "end"]) tcp.removeAllListeners(event);
     const outcome = {
       onSecure: (socket: Socket, peer: TlsPeer) => {
         this.#socket = socket;
-        this.#shaking = false;
-        this.#follow(socket);
+        this.#isHandshaking = false;
+        this.#watchClose(socket);
         onSecure(peer);
         this.#listen();
       },
       onFailed: (error: Error) => {
-        this.#shaking = false;
+        this.#isHandshaking = false;
         this.#failure ??= error;
         if (tcp.closed) this.#handlers?.onClose(this.#failure);
         else tcp.destroy();
       },
     };
-    if (first === undefined) context.ask(tcp, serverName, outcome);
+    if (first === undefined) context.handshakeAsClient(tcp, serverName, outcome);
     else {
       tcp.pause();
       tcp.unshift(first);
-      context.answer(tcp, outcome);
+      context.handshakeAsServer(tcp, outcome);
     }
   }
 
-  #follow(socket: Socket): void {
+  #watchClose(socket: Socket): void {
     socket.on("error", (error) => {
       this.#failure ??= error;
     });
     socket.on("close", () => {
-      if (socket === this.#socket && !this.#shaking) this.#handlers?.onClose(this.#failure);
+      if (socket === this.#socket && !this.#isHandshaking) this.#handlers?.onClose(this.#failure);
     });
   }
 

@@ -1,15 +1,16 @@
 import type { MetricValue } from "prom-client";
 import { QUANTILE_SAMPLES, QUANTILE_WINDOW_S } from "./limits.ts";
-import type { Clock, MetricLabels } from "./ports.ts";
-import { quantileOf, Reservoir } from "./reservoir.ts";
+import type { Clock, MetricLabels } from "./interfaces.ts";
+import { computeQuantile, Reservoir } from "./reservoir.ts";
 
-const QUANTILES = [0.5, 0.9, 0.99] as const; // Consul's own
+const QUANTILES = [0.5, 0.9, 0.99] as const; // Same as Consul.
 
 /**
- * A Prometheus summary under one set of labels.
+ * A Prometheus summary for one set of labels.
  *
- * In place of prom-client's own digest, which costs 2.4 µs an observation (measured), values go to a bounded random sample
- * of the last half to whole minute: 0.05 µs, and exact as long as there are not more than the sample holds.
+ * Stores a bounded random sample of the last 30 to 60 seconds. This costs 0.05 µs per observation,
+ * compared with a measured 2.4 µs for prom-client's digest, and is exact while all values fit in
+ * the sample.
  */
 export class SummarySeries {
   readonly #labels: MetricLabels;
@@ -29,14 +30,15 @@ export class SummarySeries {
   observe(value: number): void {
     this.#count++;
     this.#sum += value;
-    if ((this.#count & 0xf) === 0) this.#turnOver(); // asking the clock costs more than the rest of this
+    // Reading the clock costs more than the rest of this method.
+    if ((this.#count & 0xf) === 0) this.#rotateWindow();
     this.#current.add(value);
   }
 
-  show(name: string): (MetricValue<string> & { metricName?: string })[] {
-    this.#turnOver();
+  toMetricValues(name: string): (MetricValue<string> & { metricName?: string })[] {
+    this.#rotateWindow();
     const sorted = Float64Array.from([...this.#current.values(), ...this.#previous.values()]).sort();
-    const quantiles = QUANTILES.map((quantile) => ({ labels: { ...this.#labels, quantile }, value: quantileOf(sorted, quantile) }));
+    const quantiles = QUANTILES.map((quantile) => ({ labels: { ...this.#labels, quantile }, value: computeQuantile(sorted, quantile) }));
     return [
       ...quantiles,
       { metricName: `${name}_sum`, labels: this.#labels, value: this.#sum },
@@ -44,7 +46,7 @@ export class SummarySeries {
     ];
   }
 
-  #turnOver(): void {
+  #rotateWindow(): void {
     const now = this.#clock.now();
     const halves = Math.floor((now - this.#currentSince) / (QUANTILE_WINDOW_S * 500));
     if (halves === 0) return;

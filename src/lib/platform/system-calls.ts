@@ -1,8 +1,13 @@
 import { getSystemErrorName, promisify } from "node:util";
 
-/** What Node has no way to ask the system for. Numbers and layouts are those of Linux on processors of 64 bits. */
+/**
+ * System calls that Node does not expose. Constants and struct layouts are those of 64-bit Linux.
+ */
 export interface SystemCalls {
-  /** Each gives what the call gives; below 0 it failed, and `fault` names why. */
+  /**
+   * Each function returns the raw result of its system call. After a negative result, `lastError`
+   * returns the cause.
+   */
   readonly socket: (family: number, type: number, protocol: number) => number;
   readonly close: (fd: number) => number;
   readonly bind: (fd: number, address: Uint8Array, bytes: number) => number;
@@ -12,16 +17,19 @@ export interface SystemCalls {
   readonly recvmmsg: (fd: number, messages: bigint, count: number, flags: number, timeout: null) => number;
   readonly sendmmsg: (fd: number, messages: bigint, count: number, flags: number) => number;
   readonly recv: (fd: number, data: Uint8Array, bytes: number, flags: number) => number;
-  /** Not on this thread: it may wait for the disk. Its fault has no name. */
+  /** Runs on a worker thread because it can block on disk I/O. Does not set `lastError`. */
   readonly fallocate: (fd: number, mode: number, from: number, bytes: number) => Promise<number>;
-  /** Name of the last call's fault, such as `EADDRINUSE`. */
-  readonly fault: () => string;
-  /** Memory that stays where it is, for structures that point to each other. For the life of the process, or until `free`. */
-  readonly memory: (bytes: number) => Memory;
+  /** Returns the errno name of the last failed call, such as `EADDRINUSE`. */
+  readonly lastError: () => string;
+  /**
+   * Allocates native memory at a fixed address, for structs that contain pointers. It stays valid
+   * until `free` is called.
+   */
+  readonly memory: (bytes: number) => NativeMemory;
   readonly whenReadable: (fd: number, run: () => void) => { close(): void };
 }
 
-export interface Memory {
+export interface NativeMemory {
   readonly address: bigint;
   readonly bytes: Buffer;
   free(): void;
@@ -29,8 +37,11 @@ export interface Memory {
 
 let found: Promise<SystemCalls | undefined> | undefined;
 
-/** `undefined` on other systems, and where the optional package `koffi` was not installed: then one does without. */
-export function systemCalls(): Promise<SystemCalls | undefined> {
+/**
+ * Loads the system call bindings. Returns `undefined` on unsupported systems or if the optional
+ * `koffi` package is not installed.
+ */
+export function loadSystemCalls(): Promise<SystemCalls | undefined> {
   found ??= process.platform === "linux" && ["x64", "arm64", "riscv64", "loong64"].includes(process.arch) ? load() : Promise.resolve(undefined);
   return found;
 }
@@ -50,7 +61,7 @@ async function load(): Promise<SystemCalls | undefined> {
       sendmmsg: libc.func("int sendmmsg(int, void *, unsigned int, int)"),
       recv: libc.func("intptr_t recv(int, void *, size_t, int)"),
       fallocate: promisify<number, number, number, number, number>(libc.func("int fallocate(int, int, int64_t, int64_t)").async),
-      fault: () => getSystemErrorName(-koffi.errno()),
+      lastError: () => getSystemErrorName(-koffi.errno()),
       memory: (length) => {
         const address = koffi.alloc("uint8_t", length);
         return { address, bytes: Buffer.from(koffi.view(address, length)), free: () => koffi.free(address) };
@@ -58,6 +69,6 @@ async function load(): Promise<SystemCalls | undefined> {
       whenReadable: (fd, run) => koffi.node.poll(fd, { readable: true }, run),
     };
   } catch {
-    return undefined; // not installed, or not for this system
+    return undefined; // koffi is missing or does not support this system.
   }
 }

@@ -1,6 +1,6 @@
-import type { KeptOutput } from "./outside-ports.ts";
+import type { OutputTail } from "./host-interfaces.ts";
 
-/** Keeps the last bytes of what flows through, and counts them all. */
+/** Retains the last bytes of a stream and counts its total size. */
 export class TailBuffer {
   readonly #limit: number;
   #chunks: Uint8Array[] = [];
@@ -19,11 +19,11 @@ export class TailBuffer {
       this.#chunks.shift();
       this.#held -= first.length;
     }
-    // A flood of small pieces must not cost more than the bytes themselves.
+    // Merge small chunks to bound the per-chunk memory overhead.
     if (this.#chunks.length > 64) this.#chunks = [Buffer.concat(this.#chunks)];
   }
 
-  take(): KeptOutput {
+  take(): OutputTail {
     const all = Buffer.concat(this.#chunks);
     return { kept: all.subarray(Math.max(0, all.length - this.#limit)), totalBytes: this.#total };
   }

@@ -1,130 +1,146 @@
 import { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { connect, createSecureContext, type SecureVersion, Server, type TLSSocket } from "node:tls";
-import { KvorumError, messageOf } from "../util/errors.ts";
-import { anyStrength, handshakeFault, trustFault } from "./dial/index.ts";
+import { KvorumError, getErrorMessage } from "../util/errors.ts";
+import { withSecurityLevelZero, describeHandshakeError, checkCertificateTrust } from "./dial/index.ts";
 
-/** What an agent shows to others by TLS, and whom it believes. Certificates and keys in PEM. */
+/**
+ * An agent's TLS certificate, trusted CAs and protocol settings. Certificates and keys are in PEM
+ * format.
+ */
 export interface TlsContextOptions {
   readonly authorities: readonly Uint8Array[];
-  /** `undefined`: it can call others, but nobody can call it. */
+  /** The agent's certificate and key. Without them, the context can only act as a client. */
   readonly own: { readonly cert: Uint8Array; readonly key: Uint8Array } | undefined;
   readonly minVersion: SecureVersion;
-  /** OpenSSL's names, colons between; empty: the usual ones. */
+  /** Colon-separated OpenSSL cipher names, or empty for the defaults. */
   readonly ciphers: string;
   readonly preferOurCiphers: boolean;
-  /** A certificate of these authorities is believed for so long after its end. 0 when not given. */
+  /**
+   * Returns how long a certificate from a trusted CA is still accepted after it expires. Defaults
+   * to 0.
+   */
   readonly graceMs?: ((certificate: X509Certificate) => number) | undefined;
 }
 
-/** Who is at the other end of a connection, by the certificate that it showed. */
+/** The peer's identity, taken from its certificate. */
 export interface TlsPeer {
-  /** The certificate's common name; empty when there is none. */
+  /** The certificate's common name, or empty if the peer presented no certificate. */
   readonly name: string;
-  /** Why the certificate is not believed; `undefined`: it is. */
+  /** Why the certificate is not trusted, or `undefined` if it is. */
   readonly fault: string | undefined;
   /** Start of the certificate's validity, in milliseconds since 1970. */
   readonly validFrom?: number;
-  /** Whether the certificate is for this DNS name. */
+  /** Reports whether the certificate is valid for this DNS name. */
   isFor(name: string): boolean;
 }
 
-/** What became of a handshake: one of the two, once. */
+/** Handshake callbacks. Exactly one of them is called, once. */
 export interface TlsOutcome {
   onSecure(socket: TLSSocket, peer: TlsPeer): void;
   onFailed(error: Error): void;
 }
 
 /**
- * Makes connections go on by TLS, at either end. Certificates are looked at and told of, but nobody is turned away for one: that is for whoever asked, who can
- * also say why to the other end. A context never changes; new certificates make a new one.
+ * Upgrades connections to TLS, as client or server. It verifies the peer's certificate and reports
+ * the result, but never rejects a peer: the caller decides, so that it can send the reason. A
+ * context is immutable; create a new one when certificates change.
  */
 export class TlsContext {
   readonly canAnswer: boolean;
   readonly #secureContext: ReturnType<typeof createSecureContext>;
   readonly #server: Server;
   readonly #grace: Grace;
-  /** Handshakes under way at this end, by both ends of their connection. */
+  /** Server-side handshakes in progress, keyed by the connection's endpoints. */
   readonly #pending = new Map<string, TlsOutcome>();
 
-  /** Throws `config` when certificate and key cannot be used. */
+  /** Throws `config` if the certificate or key is unusable. */
   constructor({ authorities, own, minVersion, ciphers, preferOurCiphers, graceMs }: TlsContextOptions) {
     const options = {
-      ca: authorities.map((authority) => Buffer.from(authority)), // nobody else: an empty list is none, not the system's
+      // An empty list trusts no CA; it does not fall back to the system's.
+      ca: authorities.map((authority) => Buffer.from(authority)),
       ...(own === undefined ? {} : { cert: Buffer.from(own.cert), key: Buffer.from(own.key) }),
       minVersion,
-      ciphers: anyStrength(ciphers),
+      ciphers: withSecurityLevelZero(ciphers),
       allowPartialTrustChain: true,
       honorCipherOrder: preferOurCiphers,
     };
     try {
       this.#secureContext = createSecureContext(options);
     } catch (error) {
-      throw new KvorumError("config", `Failed to load cert/key pair: ${pairFault(error)}`, { cause: error });
+      throw new KvorumError("config", `Failed to load cert/key pair: ${describeKeyPairError(error)}`, { cause: error });
     }
     this.#grace = { ms: graceMs, authorities: graceMs === undefined ? [] : authorities.map((authority) => new X509Certificate(authority)) };
     this.canAnswer = own !== undefined;
-    // It never listens: connections are handed to it once they have begun to speak TLS.
+    // This server never listens. It is handed connections that have started a TLS handshake.
     this.#server = new Server({ ...options, requestCert: true, rejectUnauthorized: false });
-    if ("_sharedCreds" in this.#server) this.#server._sharedCreds = this.#secureContext; // its own lack `allowPartialTrustChain`
-    this.#server.on("secureConnection", (socket) => this.#take(socket)?.onSecure(socket, peerOf(socket, this.#grace)));
+    // The server's own context lacks `allowPartialTrustChain`.
+    if ("_sharedCreds" in this.#server) this.#server._sharedCreds = this.#secureContext;
+    this.#server.on("secureConnection", (socket) => this.#take(socket)?.onSecure(socket, identifyPeer(socket, this.#grace)));
     this.#server.on("tlsClientError", (error, socket) => this.#take(socket)?.onFailed(handshakeError(error)));
   }
 
-  /** For the end that was called. What has been read of the connection already must have been put back. */
-  answer(tcp: Socket, outcome: TlsOutcome): void {
-    const ends = endsOf(tcp);
-    const told = onceOf(tcp, outcome);
-    this.#pending.set(ends, told);
+  /**
+   * Performs the server side of the handshake. The caller must first unshift any bytes it has
+   * already read.
+   */
+  handshakeAsServer(tcp: Socket, outcome: TlsOutcome): void {
+    const key = getConnectionKey(tcp);
+    const reported = reportOnce(tcp, outcome);
+    this.#pending.set(key, reported);
     tcp.once("close", () => {
       setImmediate(() => {
-        if (this.#pending.get(ends) === told) this.#pending.delete(ends);
+        if (this.#pending.get(key) === reported) this.#pending.delete(key);
       });
     });
     this.#server.emit("connection", tcp);
   }
 
-  /** For the end that called. */
-  ask(tcp: Socket, serverName: string, outcome: TlsOutcome): void {
-    const { onSecure, onFailed } = onceOf(tcp, outcome);
+  /** Performs the client side of the handshake. */
+  handshakeAsClient(tcp: Socket, serverName: string, outcome: TlsOutcome): void {
+    const { onSecure, onFailed } = reportOnce(tcp, outcome);
     const socket = connect({
       socket: tcp,
       servername: serverName,
       secureContext: this.#secureContext,
       rejectUnauthorized: false,
-      checkServerIdentity: () => undefined, // its own look at the name would hide what else is wrong
+      // Node's host name check would hide other verification errors.
+      checkServerIdentity: () => undefined,
     });
     socket.on("error", (error) => onFailed(handshakeError(error)));
-    socket.once("secureConnect", () => onSecure(socket, peerOf(socket, this.#grace)));
+    socket.once("secureConnect", () => onSecure(socket, identifyPeer(socket, this.#grace)));
   }
 
   #take(socket: TLSSocket): TlsOutcome | undefined {
-    const ends = endsOf(socket);
-    const outcome = this.#pending.get(ends);
-    this.#pending.delete(ends);
+    const key = getConnectionKey(socket);
+    const outcome = this.#pending.get(key);
+    this.#pending.delete(key);
     return outcome;
   }
 }
 
-/** Tells an outcome once, also when the connection ends and TLS says nothing. */
-function onceOf(tcp: Socket, outcome: TlsOutcome): TlsOutcome {
-  let told = false;
-  const once = (tell: () => void): void => {
-    if (!told) {
-      told = true;
-      tell();
+/**
+ * Wraps the callbacks so that exactly one is called, even if the connection closes without a TLS
+ * event.
+ */
+function reportOnce(tcp: Socket, outcome: TlsOutcome): TlsOutcome {
+  let reported = false;
+  const once = (report: () => void): void => {
+    if (!reported) {
+      reported = true;
+      report();
     }
   };
-  const toldOnce: TlsOutcome = {
+  const guarded: TlsOutcome = {
     onSecure: (socket, peer) => once(() => outcome.onSecure(socket, peer)),
     onFailed: (error) => once(() => outcome.onFailed(error)),
   };
-  // In a later turn: what TLS has to say of it comes after the end of what it runs on.
-  tcp.once("close", () => setImmediate(() => toldOnce.onFailed(new KvorumError("unavailable", "TLS handshake failed: connection closed"))));
-  return toldOnce;
+  // Defer by one tick, because a more specific TLS error arrives after the TCP close event.
+  tcp.once("close", () => setImmediate(() => guarded.onFailed(new KvorumError("unavailable", "TLS handshake failed: connection closed"))));
+  return guarded;
 }
 
-function endsOf({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
+function getConnectionKey({ remoteAddress, remotePort, localAddress, localPort }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress} ${localPort}`;
 }
 
@@ -133,28 +149,30 @@ interface Grace {
   readonly authorities: readonly X509Certificate[];
 }
 
-/** Whether nothing is wrong with a certificate but that it ended a while ago. */
-function endedLately(leaf: X509Certificate, { ms, authorities }: Grace): boolean {
-  const late = Date.now() - Date.parse(leaf.validTo);
-  return late > 0 && late < (ms?.(leaf) ?? 0) && authorities.some((authority) => leaf.checkIssued(authority) && leaf.verify(authority.publicKey));
+/**
+ * Reports whether a certificate from a trusted CA has expired but is still within its grace period.
+ */
+function isWithinGracePeriod(leaf: X509Certificate, { ms, authorities }: Grace): boolean {
+  const expiredMs = Date.now() - Date.parse(leaf.validTo);
+  return expiredMs > 0 && expiredMs < (ms?.(leaf) ?? 0) && authorities.some((authority) => leaf.checkIssued(authority) && leaf.verify(authority.publicKey));
 }
 
-function peerOf(socket: TLSSocket, grace: Grace): TlsPeer {
+function identifyPeer(socket: TLSSocket, grace: Grace): TlsPeer {
   const leaf = socket.getPeerX509Certificate();
   if (leaf === undefined) return { name: "", fault: "it shows no certificate", isFor: () => false };
   return {
     name: /^CN=(.*)$/m.exec(leaf.subject)?.[1] ?? leaf.subjectAltName ?? leaf.serialNumber,
-    fault: endedLately(leaf, grace) ? undefined : trustFault(socket, leaf),
+    fault: isWithinGracePeriod(leaf, grace) ? undefined : checkCertificateTrust(socket, leaf),
     validFrom: Date.parse(leaf.validFrom),
     isFor: (name) => leaf.checkHost(name) !== undefined,
   };
 }
 
 function handshakeError(error: Error): KvorumError {
-  return new KvorumError("unavailable", `TLS handshake failed: ${handshakeFault(error)}`, { cause: error });
+  return new KvorumError("unavailable", `TLS handshake failed: ${describeHandshakeError(error)}`, { cause: error });
 }
 
-function pairFault(error: unknown): string {
-  const said = messageOf(error);
-  return said.includes("key values mismatch") ? "tls: private key does not match public key" : said;
+function describeKeyPairError(error: unknown): string {
+  const message = getErrorMessage(error);
+  return message.includes("key values mismatch") ? "tls: private key does not match public key" : message;
 }

@@ -1,32 +1,33 @@
 import { chmod, chown, lstat, rm } from "node:fs/promises";
 import { connect, type Server } from "node:net";
-import { KvorumError, messageOf } from "../util/errors.ts";
+import { KvorumError, getErrorMessage } from "../util/errors.ts";
 import { RealAccounts } from "./accounts.ts";
-import { codeOf } from "./dial/index.ts";
+import { getSystemErrorCode } from "./dial/index.ts";
 
-/** Who may use a socket; empty: as the system makes it. */
+/** Ownership and mode of a Unix socket. Empty fields keep the system defaults. */
 export interface SocketAccess {
-  /** Name or number. */
+  /** User name or numeric ID. */
   readonly user: string;
   readonly group: string;
-  /** In octal digits. */
+  /** File mode in octal. */
   readonly mode: string;
 }
 
 /**
- * Begins to listen at a path. A socket that a killed process has left there is replaced; one where somebody answers is not. Rejects with `config` when
- * the user or the mode is none, and with the system's error.
+ * Listens on a Unix socket path. Replaces a stale socket left by a killed process, but not one that
+ * is in use. Rejects with `config` for an invalid user, group or mode, and otherwise with the
+ * system error.
  */
 export async function listenAtPath(server: Server, path: string, access?: SocketAccess): Promise<void> {
-  const settle = access === undefined ? undefined : await settling(access);
+  const applyAccess = access === undefined ? undefined : await prepareAccess(access);
   try {
     await open(server, path);
   } catch (error) {
-    if (codeOf(error) !== "EADDRINUSE" || !(await isLeftBehind(path))) throw error;
+    if (getSystemErrorCode(error) !== "EADDRINUSE" || !(await isStaleSocket(path))) throw error;
     await rm(path, { force: true });
     await open(server, path);
   }
-  await settle?.(path);
+  await applyAccess?.(path);
 }
 
 function open(server: Server, path: string): Promise<void> {
@@ -39,25 +40,28 @@ function open(server: Server, path: string): Promise<void> {
   });
 }
 
-/** Nobody answers there. */
-async function isLeftBehind(path: string): Promise<boolean> {
+/** Reports whether the path is a socket without a listener. */
+async function isStaleSocket(path: string): Promise<boolean> {
   if (!(await lstat(path)).isSocket()) return false;
   return new Promise((resolve) => {
     const probe = connect({ path }, () => {
       probe.destroy();
       resolve(false);
     });
-    probe.once("error", (error) => resolve(codeOf(error) === "ECONNREFUSED"));
+    probe.once("error", (error) => resolve(getSystemErrorCode(error) === "ECONNREFUSED"));
   });
 }
 
-/** Looks everything up before anything is opened. */
-async function settling({ user, group, mode }: SocketAccess): Promise<(path: string) => Promise<void>> {
-  if (!/^[0-7]{0,4}$/.test(mode)) throw new KvorumError("config", `invalid unix_sockets.mode ${JSON.stringify(mode)}: it is no octal number such as 0660`);
+/**
+ * Validates and resolves the settings before the socket is opened. Returns a function that applies
+ * them.
+ */
+async function prepareAccess({ user, group, mode }: SocketAccess): Promise<(path: string) => Promise<void>> {
+  if (!/^[0-7]{0,4}$/.test(mode)) throw new KvorumError("config", `invalid unix_sockets.mode ${JSON.stringify(mode)}: expected an octal number such as 0660`);
   const accounts = new RealAccounts();
   const find = async (key: string, name: string): Promise<{ readonly uid: number; readonly gid: number }> =>
     accounts.find(name, []).catch((error: unknown) => {
-      throw new KvorumError("config", `invalid unix_sockets.${key}: ${messageOf(error)}`, { cause: error });
+      throw new KvorumError("config", `invalid unix_sockets.${key}: ${getErrorMessage(error)}`, { cause: error });
     });
   const uid = user === "" ? -1 : (await find("user", user)).uid;
   const gid = group === "" ? -1 : (await find("group", `0:${group}`)).gid;

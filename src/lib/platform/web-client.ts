@@ -1,26 +1,26 @@
 import http from "node:http";
 import { unescape as percentDecode } from "node:querystring";
-import { withBrackets } from "../util/bare-ipv6.ts";
-import { KvorumError, messageOf } from "../util/errors.ts";
+import { bracketIpv6Url } from "../util/bare-ipv6.ts";
+import { KvorumError, getErrorMessage } from "../util/errors.ts";
 import { redactUrl } from "../util/redact-url.ts";
 import { realClock } from "./clock.ts";
 import { markAsHealthCheck } from "./connection-owner.ts";
 import { Deadline } from "./deadline.ts";
-import { codeOf, DialFault, type DialLimits, dialFault, dialUrl, rootOf, tlsFault } from "./dial/index.ts";
-import { WEB_HEAD_MAX_BYTES, WEB_REDIRECTS_MAX } from "./limits.ts";
-import type { WebAnswer, WebClient, WebRequest } from "./outside-ports.ts";
+import { getSystemErrorCode, DialError, type DialLimits, describeDialError, dialUrl, getRootCause, describeTlsError } from "./dial/index.ts";
+import { WEB_HEADERS_MAX_BYTES, WEB_REDIRECTS_MAX } from "./limits.ts";
+import type { WebResponse, WebClient, WebRequest } from "./host-interfaces.ts";
 import { TailBuffer } from "./tail-buffer.ts";
 
-/** HTTP of this machine: a connection of its own for every request, as one who looks whether a server lives wants it. */
+/** An HTTP client that opens a new connection for each request, as health checks require. */
 export class RealWebClient implements WebClient {
-  async ask(request: WebRequest): Promise<WebAnswer> {
+  async ask(request: WebRequest): Promise<WebResponse> {
     const deadline = performance.now() + request.timeoutMs;
     let next = request;
     for (let redirects = 0; ; redirects++) {
-      const answer = await once(next, deadline);
-      if (answer.kind === "answer") return answer;
-      if (redirects === WEB_REDIRECTS_MAX) throw faultOf(next, `stopped after ${WEB_REDIRECTS_MAX} redirects`);
-      next = redirected(next, answer);
+      const result = await sendOnce(next, deadline);
+      if (result.kind === "answer") return result;
+      if (redirects === WEB_REDIRECTS_MAX) throw createRequestError(next, `stopped after ${WEB_REDIRECTS_MAX} redirects`);
+      next = buildRedirectRequest(next, result);
     }
   }
 }
@@ -31,25 +31,25 @@ interface Redirect {
   readonly location: string;
 }
 
-type Outcome = (WebAnswer & { readonly kind: "answer" }) | Redirect;
+type Outcome = (WebResponse & { readonly kind: "answer" }) | Redirect;
 
-async function once(request: WebRequest, deadline: number): Promise<Outcome> {
-  const url = parsed(request);
-  const fault = METHOD.test(request.method) ? url : `net/http: invalid method ${JSON.stringify(request.method)}`;
-  if (typeof url === "string" || typeof fault === "string") throw new KvorumError("unavailable", String(fault));
+async function sendOnce(request: WebRequest, deadline: number): Promise<Outcome> {
+  const url = parseRequestUrl(request);
+  const validation = METHOD.test(request.method) ? url : `net/http: invalid method ${JSON.stringify(request.method)}`;
+  if (typeof url === "string" || typeof validation === "string") throw new KvorumError("unavailable", String(validation));
   const timeoutMs = Math.max(0, deadline - performance.now());
-  using late = new Deadline(realClock, timeoutMs, request.signal);
+  using timeout = new Deadline(realClock, timeoutMs, request.signal);
   try {
-    return await exchange(request, url, { timeoutMs, signal: late.signal });
+    return await exchange(request, url, { timeoutMs, signal: timeout.signal });
   } catch (error) {
-    const over = request.signal?.aborted === true ? CANCELED : late.signal.aborted ? TIMED_OUT : undefined;
-    throw faultOf(request, over ?? wordsOf(error, request, url), error);
+    const abortReason = request.signal?.aborted === true ? CANCELED : timeout.signal.aborted ? TIMED_OUT : undefined;
+    throw createRequestError(request, abortReason ?? describeRequestError(error, request, url), error);
   }
 }
 
 /**
- * Sends one request and takes what comes back as Go's client does, which forgives much. Once the status is there, nothing that follows changes it: neither a body
- * that breaks off nor one that never ends.
+ * Sends one request and parses the response as leniently as Go's client. Once the status has
+ * arrived, a truncated or endless body does not change the result.
  */
 async function exchange(request: WebRequest, url: URL, limits: DialLimits): Promise<Outcome> {
   const { identity, skipVerify = false, socketPath } = request;
@@ -62,8 +62,9 @@ async function exchange(request: WebRequest, url: URL, limits: DialLimits): Prom
       path: connection?.proxy === undefined ? url.pathname + url.search : url.origin + url.pathname + url.search,
       headers: headers.flat(),
       signal: limits.signal,
-      insecureHTTPParser: true, // for answers it only means to be lenient: nobody takes part of one for another answer, since there is one a connection
-      maxHeaderSize: WEB_HEAD_MAX_BYTES,
+      // Lenient parsing is safe here, because each connection carries only one response.
+      insecureHTTPParser: true,
+      maxHeaderSize: WEB_HEADERS_MAX_BYTES,
       ...(connection === undefined ? { agent: false, socketPath } : { createConnection: () => connection.socket }),
     });
     sent.on("error", reject);
@@ -90,7 +91,7 @@ async function exchange(request: WebRequest, url: URL, limits: DialLimits): Prom
   });
 }
 
-/** Headers given one by one are sent as they are: the host is not added by itself then. */
+/** Adds a Host header if there is none. Node does not add one when headers are passed as a list. */
 function withHost(headers: WebRequest["headers"], url: URL): WebRequest["headers"] {
   return headers.some(([name]) => name.toLowerCase() === "host") ? headers : [["Host", url.host], ...headers];
 }
@@ -102,62 +103,65 @@ function withBasicAuth(headers: WebRequest["headers"], { username, password }: U
   return [...headers, ["Authorization", `Basic ${credentials}`]];
 }
 
-/** A token, by HTTP. */
+/** Matches an HTTP token. */
 const METHOD = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/;
 const CANCELED = "context canceled";
 const TIMED_OUT = "context deadline exceeded (Client.Timeout exceeded while awaiting headers)";
 
-/** What says who asks: for the host that was meant, and hosts below it. */
+/** Credential headers, which follow a redirect only to the same host or its subdomains. */
 const CREDENTIALS = ["authorization", "cookie", "cookie2", "www-authenticate"];
 
-/** Go's rules: after 301, 302 and 303 one gets, after 307 and 308 one does the same again; another host hears no credentials. */
-function redirected(request: WebRequest, { status, location }: Redirect): WebRequest {
-  const before = new URL(withBrackets(request.url));
+/**
+ * Builds the next request by Go's rules: 301, 302 and 303 switch to GET, while 307 and 308 repeat
+ * the request. Credentials are not sent to other hosts.
+ */
+function buildRedirectRequest(request: WebRequest, { status, location }: Redirect): WebRequest {
+  const before = new URL(bracketIpv6Url(request.url));
   const after = new URL(location, before);
-  const dropped = after.host === before.host ? [] : ["host", ...(isWithin(after, before) ? [] : CREDENTIALS)];
-  const again = status === 307 || status === 308;
-  if (!again) dropped.push("content-length", "content-type");
+  const dropped = after.host === before.host ? [] : ["host", ...(isSameOrSubdomain(after, before) ? [] : CREDENTIALS)];
+  const repeatsRequest = status === 307 || status === 308;
+  if (!repeatsRequest) dropped.push("content-length", "content-type");
   const headers = request.headers.filter(([name]) => !dropped.includes(name.toLowerCase()));
-  if (again) return { ...request, url: after.href, headers };
+  if (repeatsRequest) return { ...request, url: after.href, headers };
   const { body: _dropped, ...rest } = request;
   return { ...rest, url: after.href, headers, method: request.method === "HEAD" ? "HEAD" : "GET" };
 }
 
-/** Whether it is the same host and port, or a name below the host's. */
-function isWithin(after: URL, before: URL): boolean {
+/** Reports whether `after` has the same port as `before`, and the same host or a subdomain. */
+function isSameOrSubdomain(after: URL, before: URL): boolean {
   const portOf = ({ port, protocol }: URL): string => port || (protocol === "https:" ? "443" : "80");
   if (portOf(after) !== portOf(before)) return false;
   return after.hostname === before.hostname || (/[a-z]/i.test(before.hostname) && after.hostname.endsWith(`.${before.hostname}`));
 }
 
-/** The URL, or Go's words for what is wrong with it. */
-function parsed(request: WebRequest): URL | string {
+/** Parses the request's URL. Returns Go's error message if it is invalid. */
+function parseRequestUrl(request: WebRequest): URL | string {
   const { url: text } = request;
   if (text.startsWith(":")) return `parse ${JSON.stringify(redactUrl(text))}: missing protocol scheme`;
   const scheme = /^([a-zA-Z][a-zA-Z0-9+.-]*):/.exec(text)?.[1]?.toLowerCase() ?? "";
-  if (scheme !== "http" && scheme !== "https") return faultOf(request, `unsupported protocol scheme ${JSON.stringify(scheme)}`).message;
+  if (scheme !== "http" && scheme !== "https") return createRequestError(request, `unsupported protocol scheme ${JSON.stringify(scheme)}`).message;
   try {
-    return new URL(withBrackets(text));
+    return new URL(bracketIpv6Url(text));
   } catch {
     return `parse ${JSON.stringify(redactUrl(text))}: invalid URL`;
   }
 }
 
-function wordsOf(error: unknown, request: WebRequest, url: URL): string {
-  const cause = rootOf(error);
-  const code = codeOf(cause);
-  if (messageOf(cause).includes("wrong version number")) return "http: server gave HTTP response to HTTPS client";
-  if (error instanceof DialFault) return error.message;
-  const refused = tlsFault(cause);
-  if (refused !== undefined) return refused;
-  if (code === "ECONNRESET") return messageOf(cause) === "socket hang up" ? "EOF" : "read: connection reset by peer";
-  if (code === "" || code.startsWith("HPE_") || code.includes("CERT") || code.startsWith("ERR_")) return messageOf(cause);
-  if (request.socketPath !== undefined) return dialFault(error, request.socketPath, "unix");
-  return dialFault(error, `${url.hostname}:${url.port || (url.protocol === "https:" ? "443" : "80")}`);
+function describeRequestError(error: unknown, request: WebRequest, url: URL): string {
+  const cause = getRootCause(error);
+  const code = getSystemErrorCode(cause);
+  if (getErrorMessage(cause).includes("wrong version number")) return "http: server gave HTTP response to HTTPS client";
+  if (error instanceof DialError) return error.message;
+  const tlsMessage = describeTlsError(cause);
+  if (tlsMessage !== undefined) return tlsMessage;
+  if (code === "ECONNRESET") return getErrorMessage(cause) === "socket hang up" ? "EOF" : "read: connection reset by peer";
+  if (code === "" || code.startsWith("HPE_") || code.includes("CERT") || code.startsWith("ERR_")) return getErrorMessage(cause);
+  if (request.socketPath !== undefined) return describeDialError(error, request.socketPath, "unix");
+  return describeDialError(error, `${url.hostname}:${url.port || (url.protocol === "https:" ? "443" : "80")}`);
 }
 
-function faultOf({ method, url, socketPath }: WebRequest, words: string, cause?: unknown): KvorumError {
+function createRequestError({ method, url, socketPath }: WebRequest, reason: string, cause?: unknown): KvorumError {
   const verb = method.charAt(0) + method.slice(1).toLowerCase();
   const shown = socketPath === undefined ? redactUrl(url) : url.replace(/^http:\/\/[^/]*/, `http://${encodeURIComponent(socketPath)}`);
-  return new KvorumError("unavailable", `${verb} ${JSON.stringify(shown)}: ${words}`, { cause });
+  return new KvorumError("unavailable", `${verb} ${JSON.stringify(shown)}: ${reason}`, { cause });
 }

@@ -1,4 +1,4 @@
-import { TemplateFault } from "./fault.ts";
+import { TemplateError } from "./errors.ts";
 
 /** Longest text that a template function may build, and the default budget, in characters. */
 export const MAX_TEMPLATE_LENGTH = 16 * 1024 * 1024;
@@ -16,14 +16,14 @@ export class TemplateBudget {
     this.#limit = limit;
   }
 
-  /** Throws `TemplateFault` once the total exceeds the limit. */
+  /** Charges characters to the budget. Throws `TemplateError` once the total exceeds the limit. */
   spend(characters: number): void {
     this.#spent += characters;
-    if (this.#spent > this.#limit) throw new TemplateFault(`template: expansion exceeds the limit of ${this.#limit} characters`);
+    if (this.#spent > this.#limit) throw new TemplateError(`template: expansion exceeds the limit of ${this.#limit} characters`);
   }
 }
 
-/** Formats and joins items. Throws `TemplateFault` before the text exceeds the maximum length. */
+/** Formats and joins items. Throws `TemplateError` before the text exceeds the maximum length. */
 export function joinBounded<T>(items: readonly T[], separator: string, format: (item: T, index: number) => string): string {
   const budget = new TemplateBudget();
   const parts = items.map((item, index) => {

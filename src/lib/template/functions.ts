@@ -1,21 +1,24 @@
 import { goQuote } from "../util/go-quote.ts";
 import { joinBounded, MAX_FORMAT_WIDTH, TemplateBudget } from "./budget.ts";
-import { isList, isMap, isStruct, isTrue, printed, type TemplateFunction, type TemplateValue } from "./values.ts";
+import { isList, isMap, isStruct, isTrue, formatTemplateValue, type TemplateFunction, type TemplateValue } from "./values.ts";
 
-/** The functions that every template of Go's has, but for `call`, `html`, `js` and `urlquery`. `and` and `or` get all their arguments. */
-export const BUILT_IN: ReadonlyMap<string, TemplateFunction> = new Map<string, TemplateFunction>([
+/**
+ * Go's built-in template functions, except `call`, `html`, `js` and `urlquery`. `and` and `or` do
+ * not short-circuit.
+ */
+export const BUILT_IN_FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map<string, TemplateFunction>([
   ["and", (...args) => args.find((one) => !isTrue(one)) ?? args.at(-1)],
   ["or", (...args) => args.find(isTrue) ?? args.at(-1)],
   ["not", (one) => !isTrue(one)],
-  ["len", lengthOf],
-  ["index", (from, ...keys) => keys.reduce(at, from)],
+  ["len", getLength],
+  ["index", (from, ...keys) => keys.reduce(indexInto, from)],
   ["slice", slice],
   [
     "print",
-    (...args) => joinBounded(args, "", (one, place) => (place > 0 && typeof one !== "string" && typeof args[place - 1] !== "string" ? " " : "") + printed(one)),
+    (...args) => joinBounded(args, "", (one, position) => (position > 0 && typeof one !== "string" && typeof args[position - 1] !== "string" ? " " : "") + formatTemplateValue(one)),
   ],
-  ["println", (...args) => `${joinBounded(args, " ", printed)}\n`],
-  ["printf", (format, ...args) => formatted(String(format), args)],
+  ["println", (...args) => `${joinBounded(args, " ", formatTemplateValue)}\n`],
+  ["printf", (format, ...args) => sprintf(String(format), args)],
   ["eq", (one, ...others) => others.some((other) => compare(one, other) === 0)],
   ["ne", (one, other) => compare(one, other) !== 0],
   ["lt", (one, other) => compare(one, other) < 0],
@@ -24,20 +27,20 @@ export const BUILT_IN: ReadonlyMap<string, TemplateFunction> = new Map<string, T
   ["ge", (one, other) => compare(one, other) >= 0],
 ]);
 
-function lengthOf(value: TemplateValue): number {
+function getLength(value: TemplateValue): number {
   if (typeof value === "string") return new TextEncoder().encode(value).length;
   if (isList(value)) return value.length;
   if (isMap(value)) return value.size;
   throw new Error(`len of type ${typeName(value)}`);
 }
 
-function at(from: TemplateValue, key: TemplateValue): TemplateValue {
+function indexInto(from: TemplateValue, key: TemplateValue): TemplateValue {
   if (isMap(from)) return from.get(String(key)) ?? "";
   if (!isList(from)) throw new Error(from === undefined ? "index of untyped nil" : `can't index item of type ${typeName(from)}`);
-  const place = Number(key);
-  if (typeof key === "string" || !Number.isInteger(place)) throw new Error(`cannot index slice/array with type ${typeName(key)}`);
-  if (place < 0 || place >= from.length) throw new Error(`index out of range: ${place}`);
-  return from[place];
+  const position = Number(key);
+  if (typeof key === "string" || !Number.isInteger(position)) throw new Error(`cannot index slice/array with type ${typeName(key)}`);
+  if (position < 0 || position >= from.length) throw new Error(`index out of range: ${position}`);
+  return from[position];
 }
 
 function slice(from: TemplateValue, begin: TemplateValue = 0, end?: TemplateValue): TemplateValue {
@@ -76,14 +79,17 @@ export function typeName(value: TemplateValue): string {
   }
 }
 
-/** Go's verbs `%v %s %d %q %x %t %%`, with width and flags `-` and `0`. */
-function formatted(format: string, args: readonly TemplateValue[]): string {
+/**
+ * Implements Go's `printf` for the verbs `%v %s %d %q %x %f %t %%`, with width and the flags `-`
+ * and `0`.
+ */
+function sprintf(format: string, args: readonly TemplateValue[]): string {
   let next = 0;
   const budget = new TemplateBudget();
   const text = format.replace(/%([-0]*)(\d*)(?:\.(\d+))?([a-zA-Z%])/g, (_, flags: string, width: string, precision: string | undefined, verb: string) => {
     if (verb === "%") return "%";
     if (next >= args.length) return `%!${verb}(MISSING)`;
-    const shown = withVerb(verb, args[next++], precision);
+    const shown = formatVerb(verb, args[next++], precision);
     const pad = Number(width || 0);
     if (pad > MAX_FORMAT_WIDTH) throw new Error(`width ${width} exceeds the limit of ${MAX_FORMAT_WIDTH}`);
     budget.spend(Math.max(pad, shown.length));
@@ -91,23 +97,23 @@ function formatted(format: string, args: readonly TemplateValue[]): string {
     return shown.padStart(pad, flags.includes("0") ? "0" : " ");
   });
   if (next === args.length) return text;
-  return `${text}%!(EXTRA ${joinBounded(args.slice(next), ", ", (one) => `${typeName(one)}=${printed(one)}`)})`;
+  return `${text}%!(EXTRA ${joinBounded(args.slice(next), ", ", (one) => `${typeName(one)}=${formatTemplateValue(one)}`)})`;
 }
 
-function withVerb(verb: string, value: TemplateValue, precision: string | undefined): string {
+function formatVerb(verb: string, value: TemplateValue, precision: string | undefined): string {
   switch (verb) {
     case "q":
-      return goQuote(printed(value));
+      return goQuote(formatTemplateValue(value));
     case "x":
-      return typeof value === "number" || typeof value === "bigint" ? value.toString(16) : Buffer.from(printed(value)).toString("hex");
+      return typeof value === "number" || typeof value === "bigint" ? value.toString(16) : Buffer.from(formatTemplateValue(value)).toString("hex");
     case "f":
       return Number(value).toFixed(precision === undefined ? 6 : Number(precision));
     case "s":
     case "v":
     case "d":
     case "t":
-      return precision !== undefined && typeof value === "string" ? value.slice(0, Number(precision)) : printed(value);
+      return precision !== undefined && typeof value === "string" ? value.slice(0, Number(precision)) : formatTemplateValue(value);
     default:
-      return `%!${verb}(${typeName(value)}=${printed(value)})`;
+      return `%!${verb}(${typeName(value)}=${formatTemplateValue(value)})`;
   }
 }

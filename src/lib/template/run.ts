@@ -1,12 +1,12 @@
 import { unreachable } from "../util/assert.ts";
 import { STEP_COST, TemplateBudget } from "./budget.ts";
-import { placeOf, TemplateFault } from "./fault.ts";
-import { BUILT_IN, typeName } from "./functions.ts";
+import { formatTemplatePosition, TemplateError } from "./errors.ts";
+import { BUILT_IN_FUNCTIONS, typeName } from "./functions.ts";
 import type { Branch, Command, Node, Operand, Pipe, Template } from "./syntax.ts";
-import { isList, isMap, isStruct, isTrue, printed, type TemplateFunction, type TemplateValue } from "./values.ts";
+import { isList, isMap, isStruct, isTrue, formatTemplateValue, type TemplateFunction, type TemplateValue } from "./values.ts";
 
-/** What is wrong with a value, and which operand asked for it. */
-class ValueFault extends Error {
+/** An evaluation error and the operand that caused it. */
+class EvaluationError extends Error {
   readonly operand: Operand;
   constructor(message: string, operand: Operand) {
     super(message);
@@ -14,8 +14,11 @@ class ValueFault extends Error {
   }
 }
 
-/** Fills a template in. A missing key of a map is an error. Throws `TemplateFault` with Go's text, or when `budget` is exhausted. */
-export function fillTemplate(
+/**
+ * Executes a template. A missing map key is an error. Throws `TemplateError` with Go's message, or
+ * when `budget` is exhausted.
+ */
+export function executeTemplate(
   template: Template,
   data: TemplateValue,
   functions: ReadonlyMap<string, TemplateFunction> = new Map(),
@@ -23,20 +26,20 @@ export function fillTemplate(
 ): string {
   const { name, text, nodes } = template;
   try {
-    return new Filling(text, functions, data, budget).list(nodes, data);
+    return new TemplateEvaluator(text, functions, data, budget).list(nodes, data);
   } catch (error) {
-    if (!(error instanceof ValueFault)) throw error;
-    const { at, end, told } = error.operand;
-    const where = `template: ${placeOf(name, text, told)}: executing ${JSON.stringify(name)} at <${text.slice(at, end)}>`;
-    throw new TemplateFault(`${where}: ${error.message}`, { cause: error });
+    if (!(error instanceof EvaluationError)) throw error;
+    const { at, end, errorAt: told } = error.operand;
+    const where = `template: ${formatTemplatePosition(name, text, told)}: executing ${JSON.stringify(name)} at <${text.slice(at, end)}>`;
+    throw new TemplateError(`${where}: ${error.message}`, { cause: error });
   }
 }
 
-class Filling {
+class TemplateEvaluator {
   readonly #text: string;
   readonly #budget: TemplateBudget;
   readonly #functions: ReadonlyMap<string, TemplateFunction>;
-  /** Innermost last. */
+  /** Variables in scope, innermost last. */
   readonly #variables: [name: string, value: TemplateValue][];
 
   constructor(text: string, functions: ReadonlyMap<string, TemplateFunction>, data: TemplateValue, budget: TemplateBudget) {
@@ -51,7 +54,7 @@ class Filling {
     return nodes.map((node) => this.#node(node, dot)).join("");
   }
 
-  #charged<T extends TemplateValue>(value: T): T {
+  #charge<T extends TemplateValue>(value: T): T {
     this.#budget.spend(typeof value === "string" ? value.length : 1);
     return value;
   }
@@ -59,10 +62,10 @@ class Filling {
   #node(node: Node, dot: TemplateValue): string {
     switch (node.kind) {
       case "text":
-        return this.#charged(node.text);
+        return this.#charge(node.text);
       case "print": {
         const value = this.#pipe(node.pipe, dot);
-        return node.pipe.variables.length === 0 ? this.#charged(printed(value)) : "";
+        return node.pipe.variables.length === 0 ? this.#charge(formatTemplateValue(value)) : "";
       }
       case "if":
       case "with": {
@@ -82,8 +85,8 @@ class Filling {
   #range({ pipe, then, otherwise }: Branch, dot: TemplateValue): string {
     const scope = this.#variables.length;
     const value = this.#commands(pipe, dot);
-    const entries = entriesOf(value);
-    if (entries === undefined) throw new ValueFault(`range can't iterate over ${printed(value)}`, firstOf(pipe));
+    const entries = getRangeEntries(value);
+    if (entries === undefined) throw new EvaluationError(`range can't iterate over ${formatTemplateValue(value)}`, getFirstOperand(pipe));
     const [first, second] = pipe.variables;
     const texts = entries.map(([key, one]) => {
       this.#variables.length = scope;
@@ -100,7 +103,7 @@ class Filling {
     for (const name of pipe.variables) {
       const known = this.#variables.findLast(([one]) => one === name);
       if (pipe.declares) this.#variables.push([name, value]);
-      else if (known === undefined) throw new ValueFault(`undefined variable ${JSON.stringify(name)}`, firstOf(pipe));
+      else if (known === undefined) throw new EvaluationError(`undefined variable ${JSON.stringify(name)}`, getFirstOperand(pipe));
       else known[1] = value;
     }
     return value;
@@ -108,27 +111,27 @@ class Filling {
 
   #commands({ commands }: Pipe, dot: TemplateValue): TemplateValue {
     let value: TemplateValue;
-    commands.forEach((command, place) => {
-      value = this.#command(command, { dot, piped: place === 0 ? [] : [value] });
+    commands.forEach((command, index) => {
+      value = this.#command(command, { dot, piped: index === 0 ? [] : [value] });
     });
     return value;
   }
 
-  /** The result of the command before it is the last argument. */
-  #command([head, ...given]: Command, { dot, piped }: { readonly dot: TemplateValue; readonly piped: readonly TemplateValue[] }): TemplateValue {
+  /** Evaluates one command. The previous command's result is passed as the last argument. */
+  #command([head, ...operands]: Command, { dot, piped }: { readonly dot: TemplateValue; readonly piped: readonly TemplateValue[] }): TemplateValue {
     if (head === undefined) return undefined;
     if (head.kind !== "function") {
-      if (given.length + piped.length > 0) throw new ValueFault(`can't give argument to non-function ${this.#text.slice(head.at, head.end)}`, head);
+      if (operands.length + piped.length > 0) throw new EvaluationError(`can't give argument to non-function ${this.#text.slice(head.at, head.end)}`, head);
       return this.#operand(head, dot);
     }
-    const call = this.#functions.get(head.name) ?? BUILT_IN.get(head.name);
-    if (call === undefined) throw new ValueFault(`${JSON.stringify(head.name)} is not a defined function`, head);
-    const args = [...given.map((operand) => this.#charged(this.#operand(operand, dot))), ...piped];
+    const call = this.#functions.get(head.name) ?? BUILT_IN_FUNCTIONS.get(head.name);
+    if (call === undefined) throw new EvaluationError(`${JSON.stringify(head.name)} is not a defined function`, head);
+    const args = [...operands.map((operand) => this.#charge(this.#operand(operand, dot))), ...piped];
     try {
-      return this.#charged(call(...args));
+      return this.#charge(call(...args));
     } catch (error) {
-      if (error instanceof ValueFault || !(error instanceof Error)) throw error;
-      throw new ValueFault(`error calling ${head.name}: ${error.message}`, head);
+      if (error instanceof EvaluationError || !(error instanceof Error)) throw error;
+      throw new EvaluationError(`error calling ${head.name}: ${error.message}`, head);
     }
   }
 
@@ -137,14 +140,14 @@ class Filling {
       case "constant":
         return operand.value;
       case "dot":
-        return taken(dot, operand.path, operand);
+        return resolveFields(dot, operand.path, operand);
       case "variable": {
         const known = this.#variables.findLast(([name]) => name === operand.name);
-        if (known === undefined) throw new ValueFault(`undefined variable ${JSON.stringify(operand.name)}`, operand);
-        return taken(known[1], operand.path, operand);
+        if (known === undefined) throw new EvaluationError(`undefined variable ${JSON.stringify(operand.name)}`, operand);
+        return resolveFields(known[1], operand.path, operand);
       }
       case "pipe":
-        return taken(this.#pipe(operand.pipe, dot), operand.path, operand);
+        return resolveFields(this.#pipe(operand.pipe, dot), operand.path, operand);
       case "function":
         return this.#command([operand], { dot, piped: [] });
       default:
@@ -153,16 +156,16 @@ class Filling {
   }
 }
 
-function taken(from: TemplateValue, path: readonly string[], operand: Operand): TemplateValue {
+function resolveFields(from: TemplateValue, path: readonly string[], operand: Operand): TemplateValue {
   let value = from;
   for (const name of path) {
     if (isMap(value)) {
-      if (!value.has(name)) throw new ValueFault(`map has no entry for key ${JSON.stringify(name)}`, operand);
+      if (!value.has(name)) throw new EvaluationError(`map has no entry for key ${JSON.stringify(name)}`, operand);
       value = value.get(name);
     } else if (isStruct(value) && Object.hasOwn(value, name)) {
       value = value[name];
     } else {
-      throw new ValueFault(
+      throw new EvaluationError(
         value === undefined ? `nil data; no entry for key ${JSON.stringify(name)}` : `can't evaluate field ${name} in type ${typeName(value)}`,
         operand,
       );
@@ -171,13 +174,13 @@ function taken(from: TemplateValue, path: readonly string[], operand: Operand): 
   return value;
 }
 
-function entriesOf(value: TemplateValue): readonly (readonly [TemplateValue, TemplateValue])[] | undefined {
+function getRangeEntries(value: TemplateValue): readonly (readonly [TemplateValue, TemplateValue])[] | undefined {
   if (value === undefined) return [];
-  if (isList(value)) return value.map((one, place) => [place, one]);
+  if (isList(value)) return value.map((one, index) => [index, one]);
   if (!isMap(value)) return undefined;
   return [...value].sort(([one], [other]) => (one < other ? -1 : 1));
 }
 
-function firstOf({ commands }: Pipe): Operand {
-  return commands[0]?.[0] ?? { kind: "constant", value: undefined, at: 0, end: 0, told: 0 };
+function getFirstOperand({ commands }: Pipe): Operand {
+  return commands[0]?.[0] ?? { kind: "constant", value: undefined, at: 0, end: 0, errorAt: 0 };
 }

@@ -1,16 +1,19 @@
-import { placeOf, TemplateFault } from "./fault.ts";
-import { type Part, partsOf, SyntaxFault, type Token } from "./tokens.ts";
+import { formatTemplatePosition, TemplateError } from "./errors.ts";
+import { type Part, tokenizeTemplate, TemplateSyntaxError, type Token } from "./tokens.ts";
 
-interface Placed {
-  /** In the template's text; together with `end` what an error shows. */
+interface SourceSpan {
+  /** Start offset in the template. Errors quote the text from here to `end`. */
   readonly at: number;
   readonly end: number;
-  /** Where an error of it is told to be: Go names the last part but one of a chain. */
-  readonly told: number;
+  /**
+   * The offset that errors report. For a field chain, Go reports a field within the chain instead
+   * of its start.
+   */
+  readonly errorAt: number;
 }
 
-/** What stands for a value. `path`: fields that are taken from it, one after the other. */
-export type Operand = Placed &
+/** An expression that yields a value. `path` lists the fields to access on it, in order. */
+export type Operand = SourceSpan &
   (
     | { readonly kind: "constant"; readonly value: string | number | boolean | undefined }
     | { readonly kind: "dot"; readonly path: readonly string[] }
@@ -19,9 +22,9 @@ export type Operand = Placed &
     | { readonly kind: "function"; readonly name: string }
   );
 export type Command = readonly Operand[];
-/** Commands that hand their results on. */
+/** A pipeline in which each command passes its result to the next. */
 export interface Pipe {
-  /** Variables that keep the last one; two in a `range`: key and value. */
+  /** Variables that receive the result. A `range` can have two: key and value. */
   readonly variables: readonly string[];
   readonly declares: boolean;
   readonly commands: readonly Command[];
@@ -42,32 +45,38 @@ export interface Template {
 
 export const DEPTH_MAX = 100;
 
-/** Reads a template of Go's text/template: pipes, variables, `if`, `with`, `range`, comments. Templates within templates are not known. Throws `TemplateFault`. */
+/**
+ * Parses a Go text/template with pipelines, variables, `if`, `with`, `range` and comments. Nested
+ * templates are not supported. Throws `TemplateError`.
+ */
 export function parseTemplate(name: string, text: string): Template {
   try {
     return { name, text, nodes: parseNodes(text) };
   } catch (error) {
-    if (!(error instanceof SyntaxFault)) throw error;
-    const [where] = placeOf(name, text, error.at).split(/:\d+$/);
-    throw new TemplateFault(`template: ${where}: ${error.message}`, { cause: error });
+    if (!(error instanceof TemplateSyntaxError)) throw error;
+    const [where] = formatTemplatePosition(name, text, error.at).split(/:\d+$/);
+    throw new TemplateError(`template: ${where}: ${error.message}`, { cause: error });
   }
 }
 
-/** Parses a template into its syntax tree. Throws `SyntaxFault`, whose message has no location. */
+/**
+ * Parses a template into its syntax tree. Throws `TemplateSyntaxError`, whose message has no
+ * location.
+ */
 export function parseNodes(text: string): readonly Node[] {
-  const { nodes, stopped } = new Reader(partsOf(text), text.length).list(0);
-  if (stopped !== undefined) throw new SyntaxFault(`unexpected {{${stopped.word}}}`, stopped.at);
+  const { nodes, stopped } = new TemplateParser(tokenizeTemplate(text), text.length).list(0);
+  if (stopped !== undefined) throw new TemplateSyntaxError(`unexpected {{${stopped.word}}}`, stopped.at);
   return nodes;
 }
 
-interface Stop {
+interface Terminator {
   readonly word: "end" | "else";
   readonly at: number;
-  /** After `else`. */
+  /** The tokens that follow `else`. */
   readonly rest: readonly Token[];
 }
 
-class Reader {
+class TemplateParser {
   readonly #parts: readonly Part[];
   readonly #end: number;
   #next = 0;
@@ -77,9 +86,9 @@ class Reader {
     this.#end = end;
   }
 
-  /** Up to the word that ends the list. */
-  list(depth: number): { readonly nodes: readonly Node[]; readonly stopped: Stop | undefined } {
-    if (depth > DEPTH_MAX) throw new SyntaxFault("exceeded maximum nesting depth", this.#end, "too-deep");
+  /** Parses nodes up to the next `end` or `else`, or the end of the input. */
+  list(depth: number): { readonly nodes: readonly Node[]; readonly stopped: Terminator | undefined } {
+    if (depth > DEPTH_MAX) throw new TemplateSyntaxError("exceeded maximum nesting depth", this.#end, "too-deep");
     const nodes: Node[] = [];
     for (;;) {
       const part = this.#parts[this.#next++];
@@ -88,36 +97,36 @@ class Reader {
         nodes.push(part);
         continue;
       }
-      const tokens = trimmed(part.tokens);
+      const tokens = trimSpaces(part.tokens);
       const [first, ...rest] = tokens;
       const word = first?.kind === "name" ? first.text : "";
-      if (word === "end" || word === "else") return { nodes, stopped: { word, at: part.at, rest: trimmed(rest) } };
-      if (word === "if" || word === "with" || word === "range") nodes.push(this.#branch(word, trimmed(rest), { at: part.at, depth }));
-      else nodes.push({ kind: "print", pipe: new PipeReader(tokens, part.end - 2).whole() });
+      if (word === "end" || word === "else") return { nodes, stopped: { word, at: part.at, rest: trimSpaces(rest) } };
+      if (word === "if" || word === "with" || word === "range") nodes.push(this.#branch(word, trimSpaces(rest), { at: part.at, depth }));
+      else nodes.push({ kind: "print", pipe: new PipelineParser(tokens, part.end - 2).parse() });
     }
   }
 
   #branch(kind: "if" | "with" | "range", tokens: readonly Token[], { at, depth }: { readonly at: number; readonly depth: number }): Node {
-    const pipe = new PipeReader(tokens, at).whole();
+    const pipe = new PipelineParser(tokens, at).parse();
     const { nodes: then, stopped } = this.list(depth + 1);
-    if (stopped === undefined) throw new SyntaxFault("unexpected EOF", this.#end);
+    if (stopped === undefined) throw new TemplateSyntaxError("unexpected EOF", this.#end);
     if (stopped.word === "end") return { kind, pipe, then, otherwise: [] };
     const [again, ...rest] = stopped.rest;
     if (again?.text === "if" || again?.text === "with") {
-      return { kind, pipe, then, otherwise: [this.#branch(again.text, trimmed(rest), { at: stopped.at, depth: depth + 1 })] };
+      return { kind, pipe, then, otherwise: [this.#branch(again.text, trimSpaces(rest), { at: stopped.at, depth: depth + 1 })] };
     }
     const last = this.list(depth + 1);
-    if (last.stopped?.word !== "end") throw new SyntaxFault(last.stopped === undefined ? "unexpected EOF" : "expected end; found {{else}}", this.#end);
+    if (last.stopped?.word !== "end") throw new TemplateSyntaxError(last.stopped === undefined ? "unexpected EOF" : "expected end; found {{else}}", this.#end);
     return { kind, pipe, then, otherwise: last.nodes };
   }
 }
 
-function trimmed(tokens: readonly Token[]): readonly Token[] {
+function trimSpaces(tokens: readonly Token[]): readonly Token[] {
   const from = tokens[0]?.kind === "space" ? 1 : 0;
   return tokens.slice(from, tokens.length > from && tokens.at(-1)?.kind === "space" ? -1 : undefined);
 }
 
-class PipeReader {
+class PipelineParser {
   readonly #tokens: readonly Token[];
   readonly #end: number;
   #next = 0;
@@ -127,15 +136,15 @@ class PipeReader {
     this.#end = end;
   }
 
-  whole(): Pipe {
+  parse(): Pipe {
     const pipe = this.#pipe(0);
     const left = this.#tokens[this.#next];
-    if (left !== undefined) throw new SyntaxFault(`unexpected ${JSON.stringify(left.text)} in command`, left.at);
+    if (left !== undefined) throw new TemplateSyntaxError(`unexpected ${JSON.stringify(left.text)} in command`, left.at);
     return pipe;
   }
 
   #pipe(depth: number): Pipe {
-    if (depth > DEPTH_MAX) throw new SyntaxFault("exceeded maximum nesting depth", this.#end, "too-deep");
+    if (depth > DEPTH_MAX) throw new TemplateSyntaxError("exceeded maximum nesting depth", this.#end, "too-deep");
     const { variables, declares } = this.#variables();
     const commands: Operand[][] = [[]];
     for (;;) {
@@ -143,14 +152,14 @@ class PipeReader {
       const token = this.#tokens[this.#next];
       if (token === undefined || (token.kind === "mark" && token.text === ")")) break;
       if (token.kind === "mark" && token.text === "|") {
-        if (commands.at(-1)?.length === 0) throw new SyntaxFault('unexpected "|" in command', token.at);
+        if (commands.at(-1)?.length === 0) throw new TemplateSyntaxError('unexpected "|" in command', token.at);
         this.#next++;
         commands.push([]);
       } else commands.at(-1)?.push(this.#operand(depth));
     }
     // Go accepts a trailing "|".
     if (commands.length > 1 && commands.at(-1)?.length === 0) commands.pop();
-    if (commands.at(-1)?.length === 0) throw new SyntaxFault("missing value for command", this.#end);
+    if (commands.at(-1)?.length === 0) throw new TemplateSyntaxError("missing value for command", this.#end);
     return { variables, declares, commands };
   }
 
@@ -175,44 +184,47 @@ class PipeReader {
 
   #operand(depth: number): Operand {
     const token = this.#tokens[this.#next++];
-    if (token === undefined) throw new SyntaxFault("missing value for command", this.#end);
+    if (token === undefined) throw new TemplateSyntaxError("missing value for command", this.#end);
     const { at, text } = token;
     const end = at + text.length;
     switch (token.kind) {
       case "text":
-        return { kind: "constant", value: text.startsWith("`") ? text.slice(1, -1) : unescaped(text), at, end, told: at };
+        return { kind: "constant", value: text.startsWith("`") ? text.slice(1, -1) : unquote(text), at, end, errorAt: at };
       case "character":
-        return { kind: "constant", value: unescaped(text).codePointAt(0) ?? 0, at, end, told: at };
+        return { kind: "constant", value: unquote(text).codePointAt(0) ?? 0, at, end, errorAt: at };
       case "number":
-        return { kind: "constant", value: Number(text.replace(/_/g, "")), at, end, told: at };
+        return { kind: "constant", value: Number(text.replace(/_/g, "")), at, end, errorAt: at };
       case "name":
-        if (text === "true" || text === "false") return { kind: "constant", value: text === "true", at, end, told: at };
-        if (text === "nil") return { kind: "constant", value: undefined, at, end, told: at };
-        return { kind: "function", name: text, at, end, told: at };
+        if (text === "true" || text === "false") return { kind: "constant", value: text === "true", at, end, errorAt: at };
+        if (text === "nil") return { kind: "constant", value: undefined, at, end, errorAt: at };
+        return { kind: "function", name: text, at, end, errorAt: at };
       case "dot":
-        return { kind: "dot", path: [], at, end, told: at };
+        return { kind: "dot", path: [], at, end, errorAt: at };
       case "field":
         this.#next--;
         return { kind: "dot", ...this.#path(at, 1) };
       case "variable":
         return { kind: "variable", name: text, ...this.#path(at, 0, end) };
       case "mark":
-        if (text !== "(") throw new SyntaxFault(`unexpected ${JSON.stringify(text)} in ${text === ")" ? "input" : "operand"}`, at);
+        if (text !== "(") throw new TemplateSyntaxError(`unexpected ${JSON.stringify(text)} in ${text === ")" ? "input" : "operand"}`, at);
         return this.#brackets(token, depth);
       default:
-        throw new SyntaxFault(`unexpected ${JSON.stringify(text)} in command`, at);
+        throw new TemplateSyntaxError(`unexpected ${JSON.stringify(text)} in command`, at);
     }
   }
 
   #brackets({ at }: Token, depth: number): Operand {
     const pipe = this.#pipe(depth + 1);
     const close = this.#tokens[this.#next++];
-    if (close?.text !== ")") throw new SyntaxFault("unclosed left paren", this.#end);
+    if (close?.text !== ")") throw new TemplateSyntaxError("unclosed left paren", this.#end);
     return { kind: "pipe", pipe, ...this.#path(at, 0, close.at + 1) };
   }
 
-  /** The fields that follow without a blank. `told` is the place of the last one but `before`. */
-  #path(at: number, before: number, from = at): Placed & { readonly path: readonly string[] } {
+  /**
+   * Parses a chain of adjacent field accesses. Errors are reported at the field with index
+   * `before`.
+   */
+  #path(at: number, before: number, from = at): SourceSpan & { readonly path: readonly string[] } {
     const path: string[] = [];
     let end = from;
     let told = at;
@@ -222,7 +234,7 @@ class PipeReader {
       end = token.at + token.text.length;
       this.#next++;
     }
-    return { path, at, end, told };
+    return { path, at, end, errorAt: told };
   }
 
   #skipSpace(): void {
@@ -232,8 +244,8 @@ class PipeReader {
 
 const ESCAPES: Readonly<Record<string, string>> = { a: "\x07", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t", v: "\v" };
 
-/** A quoted string or character of Go's. */
-function unescaped(quoted: string): string {
+/** Decodes a Go string or character literal. */
+function unquote(quoted: string): string {
   return quoted
     .slice(1, -1)
     .replace(

@@ -1,4 +1,4 @@
-/** One word of an action, with its place in the template's text. */
+/** A token within an action, and its offset in the template. */
 export interface Token {
   readonly kind: "text" | "character" | "number" | "name" | "variable" | "field" | "dot" | "mark" | "space";
   readonly text: string;
@@ -9,18 +9,18 @@ export type Part =
   | { readonly kind: "text"; readonly text: string }
   | { readonly kind: "action"; readonly tokens: readonly Token[]; readonly at: number; readonly end: number };
 
-/** What is wrong with the text, and where. */
-export class SyntaxFault extends Error {
+/** A template syntax error and its offset. */
+export class TemplateSyntaxError extends Error {
   readonly at: number;
   readonly code: "invalid" | "too-deep" | "unterminated-string";
-  constructor(message: string, at: number, code: SyntaxFault["code"] = "invalid") {
+  constructor(message: string, at: number, code: TemplateSyntaxError["code"] = "invalid") {
     super(message);
     this.at = at;
     this.code = code;
   }
 }
 
-const WORDS: readonly (readonly [Token["kind"], RegExp])[] = [
+const TOKEN_PATTERNS: readonly (readonly [Token["kind"], RegExp])[] = [
   ["space", /(?:[ \t\r\n](?!-\}\}))+/y],
   ["text", /"(?:\\.|[^"\\\n])*"|`[^`]*`/y],
   ["character", /'(?:\\.|[^'\\\n])+'/y],
@@ -32,8 +32,11 @@ const WORDS: readonly (readonly [Token["kind"], RegExp])[] = [
   ["mark", /:=|=|[|(),]/y],
 ];
 
-/** Text and actions in turn; `{{-` and `-}}` take the blanks beside them, comments are left out. */
-export function partsOf(text: string): readonly Part[] {
+/**
+ * Splits a template into text and actions. Trims whitespace next to `{{-` and `-}}`, and drops
+ * comments.
+ */
+export function tokenizeTemplate(text: string): readonly Part[] {
   const parts: Part[] = [];
   let at = 0;
   let trim = false;
@@ -52,32 +55,32 @@ export function partsOf(text: string): readonly Part[] {
       trim = comment[1] !== undefined;
       continue;
     }
-    const action = actionAt(text, from);
+    const action = scanAction(text, from);
     parts.push({ kind: "action", tokens: action.tokens, at: open, end: action.end });
     at = action.end;
     trim = action.trims;
   }
 }
 
-function actionAt(text: string, from: number): { readonly tokens: readonly Token[]; readonly end: number; readonly trims: boolean } {
+function scanAction(text: string, from: number): { readonly tokens: readonly Token[]; readonly end: number; readonly trims: boolean } {
   const tokens: Token[] = [];
   for (let at = from; ; ) {
     if (text.startsWith("}}", at)) return { tokens, end: at + 2, trims: false };
     if (/^[ \t\r\n]-\}\}/.test(text.slice(at, at + 4))) return { tokens, end: at + 4, trims: true };
-    if (at >= text.length) throw new SyntaxFault("unclosed action", at);
-    const token = tokenAt(text, at);
+    if (at >= text.length) throw new TemplateSyntaxError("unclosed action", at);
+    const token = scanToken(text, at);
     tokens.push(token);
     at += token.text.length;
   }
 }
 
-function tokenAt(text: string, at: number): Token {
-  for (const [kind, word] of WORDS) {
-    word.lastIndex = at;
-    const found = word.exec(text);
+function scanToken(text: string, at: number): Token {
+  for (const [kind, pattern] of TOKEN_PATTERNS) {
+    pattern.lastIndex = at;
+    const found = pattern.exec(text);
     if (found !== null) return { kind, text: found[0], at };
   }
-  if (text[at] === '"' || text[at] === "`") throw new SyntaxFault(`unterminated ${text[at] === '"' ? "" : "raw "}quoted string`, at, "unterminated-string");
+  if (text[at] === '"' || text[at] === "`") throw new TemplateSyntaxError(`unterminated ${text[at] === '"' ? "" : "raw "}quoted string`, at, "unterminated-string");
   const [character = ""] = text.slice(at, at + 2);
-  throw new SyntaxFault(`unexpected ${JSON.stringify(character)} in command`, at);
+  throw new TemplateSyntaxError(`unexpected ${JSON.stringify(character)} in command`, at);
 }

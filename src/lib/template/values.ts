@@ -1,10 +1,10 @@
-/** A function of a template. What it throws becomes the template's error. */
+/** A function that templates can call. An exception becomes the template's error. */
 export type TemplateFunction = (...args: readonly TemplateValue[]) => TemplateValue;
 
-/** What a template works on: a `Map` is a Go map (a missing key has its own error), an object a struct, `undefined` is nil. */
+/** A value in a template. A `Map` represents a Go map, an object a struct, and `undefined` nil. */
 export type TemplateValue = undefined | boolean | number | bigint | string | readonly TemplateValue[] | ReadonlyMap<string, TemplateValue> | TemplateStruct;
 export interface TemplateStruct {
-  /** Go's name of the type, for messages. */
+  /** The Go type name, for error messages. */
   readonly [Symbol.toStringTag]?: string;
   readonly [field: string]: TemplateValue;
 }
@@ -21,21 +21,21 @@ export function isStruct(value: TemplateValue): value is TemplateStruct {
   return typeof value === "object" && !isList(value) && !isMap(value);
 }
 
-/** Go's rule: empty, zero and nil do not count. */
+/** Applies Go's truthiness rule: empty, zero and nil values are false. */
 export function isTrue(value: TemplateValue): boolean {
   if (isList(value)) return value.length > 0;
   if (isMap(value)) return value.size > 0;
   return typeof value === "object" || Boolean(value);
 }
 
-/** As Go prints it (`%v`). */
-export function printed(value: TemplateValue): string {
+/** Formats a value like Go's `%v`. */
+export function formatTemplateValue(value: TemplateValue): string {
   if (value === undefined) return "<no value>";
-  if (isList(value)) return `[${value.map(printed).join(" ")}]`;
+  if (isList(value)) return `[${value.map(formatTemplateValue).join(" ")}]`;
   if (isMap(value)) {
     const names = [...value.keys()].sort();
-    return `map[${names.map((name) => `${name}:${printed(value.get(name))}`).join(" ")}]`;
+    return `map[${names.map((name) => `${name}:${formatTemplateValue(value.get(name))}`).join(" ")}]`;
   }
-  if (isStruct(value)) return `{${Object.values(value).map(printed).join(" ")}}`;
+  if (isStruct(value)) return `{${Object.values(value).map(formatTemplateValue).join(" ")}}`;
   return String(value);
 }

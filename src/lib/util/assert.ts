@@ -1,22 +1,28 @@
-/** A fault in Kvorum itself. Nobody catches it: the process stops, since what it believes is no longer true. */
+/**
+ * A bug in Kvorum. It is never handled: the process stops, because its state can no longer be
+ * trusted.
+ */
 export class BugError extends Error {
   override readonly name = "BugError";
 }
 
-/** Checks what must hold whatever the outside does. Stays on in production. */
+/** Asserts an invariant that must hold for any input. Also enabled in production. */
 export function assert(condition: boolean, claim: string): asserts condition {
   if (!condition) throw new BugError(`Broken invariant: ${claim}`);
 }
 
-/** For whoever catches errors in order to go on: a fault in Kvorum itself stops the process all the same. Other errors are left to the caller. */
-export function passBugs(error: unknown): void {
+/**
+ * Stops the process if `error` is a `BugError`, and ignores other errors. Call it in any handler
+ * that catches errors and continues.
+ */
+export function crashOnBug(error: unknown): void {
   if (!(error instanceof BugError)) return;
   queueMicrotask(() => {
     throw error;
   });
 }
 
-/** Ends a switch over a union: a variant that was forgotten fails to compile here. */
+/** Marks the default case of an exhaustive switch, so that a missing variant fails to compile. */
 export function unreachable(value: never): never {
   throw new BugError(`Unreachable: ${JSON.stringify(value)}`);
 }

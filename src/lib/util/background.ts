@@ -1,12 +1,12 @@
-import { passBugs } from "./assert.ts";
+import { crashOnBug } from "./assert.ts";
 
 /**
- * For a task that nobody waits for: `failed` hears of its failure. A fault in Kvorum itself stops the process besides, and so does whatever `failed`
- * throws.
+ * Passes the failure of an unawaited task to `onError`. A `BugError`, or an exception from
+ * `onError`, also stops the process.
  */
-export function inBackground(task: Promise<unknown>, failed: (error: unknown) => void): void {
+export function runInBackground(task: Promise<unknown>, onError: (error: unknown) => void): void {
   void task.then(undefined, (error: unknown) => {
-    passBugs(error);
-    failed(error);
+    crashOnBug(error);
+    onError(error);
   });
 }

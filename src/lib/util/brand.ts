@@ -1,4 +1,7 @@
 declare const brand: unique symbol;
 
-/** A `T` that may not be mixed up with another `T`. Brands are given by the `asX` function beside each brand and nowhere else. */
+/**
+ * A nominal subtype of `T`. Only the `asX` function next to each branded type should create its
+ * values.
+ */
 export type Brand<T, Name extends string> = T & { readonly [brand]: Name };

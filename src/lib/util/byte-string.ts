@@ -1,11 +1,11 @@
 import type { Brand } from "./brand.ts";
 
 /**
- * Bytes as a JavaScript string of code points 0 to 255, one a byte.
+ * Bytes stored as a JavaScript string with one code point (0 to 255) per byte.
  *
- * Keys and values of the store are kept so: `<` orders them as bytes are ordered (as Consul's tree does, also for text
- * that is not valid UTF-8), and a million of them cost the garbage collector nothing to look through, where a million
- * `Uint8Array`s cost it a backing store each.
+ * The store uses this for keys and values. `<` compares them in byte order, as Consul does, even
+ * for invalid UTF-8. Strings are also much cheaper for the garbage collector than `Uint8Array`s,
+ * which each have a backing store.
  */
 export type ByteString = Brand<string, "ByteString">;
 
@@ -19,12 +19,12 @@ export function byteStringToBytes(text: ByteString): Buffer {
   return Buffer.from(text, "latin1");
 }
 
-/** The bytes of a text in UTF-8. */
+/** Encodes text as UTF-8. */
 export function utf8ToByteString(text: string): ByteString {
   return (isAscii(text) ? text : Buffer.from(text, "utf8").toString("latin1")) as ByteString;
 }
 
-/** The text that the bytes are in UTF-8; what is not valid UTF-8 becomes U+FFFD, as in Go's JSON. */
+/** Decodes UTF-8. Invalid sequences become U+FFFD, as in Go's JSON encoder. */
 export function byteStringToUtf8(text: ByteString): string {
   return isAscii(text) ? text : Buffer.from(text, "latin1").toString("utf8");
 }

@@ -1,7 +1,10 @@
 import type { TreeNode } from "./cow-node.ts";
 import type { FrozenTree } from "./cow-tree.ts";
 
-/** A key whose value differs between two views: `before` is missing for one that was added, `after` for one that was removed. */
+/**
+ * A key whose value differs between two snapshots. `before` is undefined for an added key, and
+ * `after` for a removed key.
+ */
 export interface Difference<V> {
   readonly key: string;
   readonly before: V | undefined;
@@ -9,10 +12,10 @@ export interface Difference<V> {
 }
 
 /**
- * What differs between two views of one tree, in the order of the keys. Nodes that both share are passed over, so the cost grows with what has changed and
- * not with what is there. A value counts as changed when it is another object.
+ * Yields the differences between two snapshots of one tree, in key order. Shared nodes are skipped,
+ * so the cost is proportional to the changes, not the tree size. Values are compared by identity.
  */
-export function* differences<V>(before: FrozenTree<V>, after: FrozenTree<V>): Generator<Difference<V>> {
+export function* diffTrees<V>(before: FrozenTree<V>, after: FrozenTree<V>): Generator<Difference<V>> {
   const old = new Cursor(before.root);
   const now = new Cursor(after.root);
   while (!old.ended || !now.ended) {
@@ -20,24 +23,24 @@ export function* differences<V>(before: FrozenTree<V>, after: FrozenTree<V>): Ge
       old.skip();
       now.skip();
     } else if (old.node?.leaf === true && now.node?.leaf === true && old.node.keys.at(-1) === now.node.keys.at(-1)) {
-      yield* betweenLeaves(old.node, now.node);
+      yield* diffLeaves(old.node, now.node);
       old.skip();
       now.skip();
     } else if (old.height > 0 || now.height > 0) {
       const { height } = old;
-      if (height >= now.height) old.open();
-      if (now.height >= height && now.height > 0) now.open();
-    } else yield* step(old, now);
+      if (height >= now.height) old.expand();
+      if (now.height >= height && now.height > 0) now.expand();
+    } else yield* diffNextEntry(old, now);
   }
 }
 
-/** The usual case, without opening them: two leaves that end with the same key. */
-function betweenLeaves<V>(old: TreeNode<V>, now: TreeNode<V>): Difference<V>[] {
+/** Compares two leaves that end with the same key. This is the fast path for the common case. */
+function diffLeaves<V>(old: TreeNode<V>, now: TreeNode<V>): Difference<V>[] {
   const found: Difference<V>[] = [];
   for (let oldAt = 0, nowAt = 0; oldAt < old.keys.length; ) {
     const oldKey = old.keys[oldAt] as string;
     const nowKey = now.keys[nowAt] as string;
-    // Unlike `===`, `Object.is` does not read what two equal pointers point to.
+    // Unlike `===`, `Object.is` does not dereference two identical pointers.
     if (Object.is(oldKey, nowKey)) {
       const before = old.values[oldAt++];
       const after = now.values[nowAt++];
@@ -48,8 +51,8 @@ function betweenLeaves<V>(old: TreeNode<V>, now: TreeNode<V>): Difference<V>[] {
   return found;
 }
 
-/** Both are at an entry or at their end. */
-function* step<V>(old: Cursor<V>, now: Cursor<V>): Generator<Difference<V>> {
+/** Compares the next entries and advances. Each cursor must be at an entry or at its end. */
+function* diffNextEntry<V>(old: Cursor<V>, now: Cursor<V>): Generator<Difference<V>> {
   const before = old.entry;
   const after = now.entry;
   const order = before === undefined ? 1 : after === undefined ? -1 : before.key < after.key ? -1 : before.key > after.key ? 1 : 0;
@@ -65,12 +68,12 @@ interface Entry<V> {
 }
 type Item<V> = { readonly node: TreeNode<V>; readonly height: number } | { readonly entry: Entry<V> };
 
-/** What is left of a tree, the next first: whole nodes until they are opened. */
+/** A stack of the unvisited parts of a tree. Nodes are expanded only when needed. */
 class Cursor<V> {
   readonly #rest: Item<V>[];
 
   constructor(root: TreeNode<V>) {
-    this.#rest = root.keys.length === 0 ? [] : [{ node: root, height: heightOf(root) }];
+    this.#rest = root.keys.length === 0 ? [] : [{ node: root, height: getHeight(root) }];
   }
 
   get ended(): boolean {
@@ -87,7 +90,7 @@ class Cursor<V> {
     return item !== undefined && "entry" in item ? item.entry : undefined;
   }
 
-  /** 0: an entry, or the end. */
+  /** Height of the next node, or 0 at an entry or at the end. */
   get height(): number {
     const item = this.#rest.at(-1);
     return item !== undefined && "node" in item ? item.height : 0;
@@ -97,8 +100,8 @@ class Cursor<V> {
     this.#rest.pop();
   }
 
-  /** Puts what a node holds in its place. */
-  open(): void {
+  /** Replaces the next node with its children or entries. */
+  expand(): void {
     const item = this.#rest.pop();
     if (item === undefined || !("node" in item)) return;
     const { node, height } = item;
@@ -110,7 +113,7 @@ class Cursor<V> {
   }
 }
 
-function heightOf(root: TreeNode<unknown>): number {
+function getHeight(root: TreeNode<unknown>): number {
   let height = 1;
   for (let node: TreeNode<unknown> | undefined = root; node !== undefined && !node.leaf; node = node.children[0]) height += 1;
   return height;

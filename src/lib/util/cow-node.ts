@@ -1,14 +1,21 @@
-/** How many entries a node holds at most. At 64 a write at a million keys goes through four nodes, and copying one after a snapshot costs well below a microsecond. */
+/**
+ * Maximum entries per node. With 64, a write to a tree of a million keys visits four nodes, and
+ * copying one takes well under a microsecond.
+ */
 export const MAX_ENTRIES = 64;
-/** A node with fewer is joined to its neighbour when both fit well into one. */
+/**
+ * A node with fewer entries is merged with a sibling if together they have at most
+ * `MERGED_MAX_ENTRIES`.
+ */
 const MIN_ENTRIES = 16;
-const JOINED_ENTRIES = 48;
+const MERGED_MAX_ENTRIES = 48;
 
 export type Weigh<V> = (value: V) => number;
 
 /**
- * A node of a `CowTree`. May be changed only in the edition it was made in; in later ones it is shared and gets copied.
- * In a leaf `keys` and `values` go together, in a branch `keys[i]` is at or below all keys of `children[i]` (the first one is not looked at).
+ * A node of a `CowTree`. It is mutable only in the edition that created it; later editions share it
+ * and copy it on write. In a leaf, `keys` and `values` are parallel arrays. In a branch, `keys[i]`
+ * is a lower bound for the keys of `children[i]`, and `keys[0]` is unused.
  */
 export interface TreeNode<V> {
   readonly edition: number;
@@ -16,18 +23,18 @@ export interface TreeNode<V> {
   keys: string[];
   values: V[];
   children: TreeNode<V>[];
-  /** The greatest weight below; 0 when empty or not weighed. */
+  /** Maximum weight in this subtree, or 0 if it is empty or the tree has no weights. */
   max: number;
 }
 
 const NONE: never[] = [];
 
-export function fresh<V>(edition: number, leaf: boolean): TreeNode<V> {
+export function createTreeNode<V>(edition: number, leaf: boolean): TreeNode<V> {
   return { edition, leaf, keys: [], values: leaf ? [] : NONE, children: leaf ? NONE : [], max: 0 };
 }
 
-/** The node itself when it is of this edition, else a copy that is. */
-export function own<V>(node: TreeNode<V>, edition: number): TreeNode<V> {
+/** Returns the node if it belongs to this edition, and a writable copy otherwise. */
+export function makeWritable<V>(node: TreeNode<V>, edition: number): TreeNode<V> {
   if (node.edition === edition) return node;
   return {
     edition,
@@ -39,7 +46,7 @@ export function own<V>(node: TreeNode<V>, edition: number): TreeNode<V> {
   };
 }
 
-/** The first place whose key is not less. */
+/** Returns the index of the first key that is greater than or equal to `key`. */
 export function lowerBound(keys: readonly string[], key: string): number {
   let low = 0;
   let high = keys.length;
@@ -51,8 +58,8 @@ export function lowerBound(keys: readonly string[], key: string): number {
   return low;
 }
 
-/** Which child of a branch has the key's place. */
-export function seat(keys: readonly string[], key: string): number {
+/** Returns the index of the branch's child whose range contains `key`. */
+export function findChildIndex(keys: readonly string[], key: string): number {
   let low = 1;
   let high = keys.length;
   while (low < high) {
@@ -64,10 +71,10 @@ export function seat(keys: readonly string[], key: string): number {
 }
 
 /**
- * Cuts a full node that is ours in two and gives the right one. Where something is to be added at the very end, the left one stays
- * full: keys that come in order, as from a snapshot, fill the nodes.
+ * Splits a full, writable node and returns the right half. When appending at the end, the left node
+ * stays full, so that sorted inserts, such as a snapshot restore, produce full nodes.
  */
-export function split<V>(node: TreeNode<V>, adding: number, edition: number, weigh: Weigh<V> | undefined): TreeNode<V> {
+export function splitNode<V>(node: TreeNode<V>, adding: number, edition: number, weigh: Weigh<V> | undefined): TreeNode<V> {
   const at = adding === node.keys.length ? node.keys.length : node.keys.length >>> 1;
   const right: TreeNode<V> = {
     edition,
@@ -81,14 +88,14 @@ export function split<V>(node: TreeNode<V>, adding: number, edition: number, wei
     node.keys = node.keys.slice(0, at);
     if (node.leaf) node.values = node.values.slice(0, at);
     else node.children = node.children.slice(0, at);
-    fold(node, weigh);
-    fold(right, weigh);
+    updateMaxWeight(node, weigh);
+    updateMaxWeight(right, weigh);
   }
   return right;
 }
 
-/** Sets `max` anew from what is in the node. */
-export function fold<V>(node: TreeNode<V>, weigh: Weigh<V> | undefined): void {
+/** Recomputes `max` from the node's values or children. */
+export function updateMaxWeight<V>(node: TreeNode<V>, weigh: Weigh<V> | undefined): void {
   if (weigh === undefined) return;
   let max = 0;
   if (node.leaf) for (const value of node.values) max = Math.max(max, weigh(value));
@@ -96,8 +103,11 @@ export function fold<V>(node: TreeNode<V>, weigh: Weigh<V> | undefined): void {
   node.max = max;
 }
 
-/** After something was taken from child `at` of a branch that is ours: drops the child when it is empty, joins it to a neighbour when both are small. */
-export function merge<V>(node: TreeNode<V>, at: number, edition: number): void {
+/**
+ * Rebalances a writable branch after a removal from child `at`: drops the child if it is empty, or
+ * merges it with a sibling if both are small.
+ */
+export function rebalanceChild<V>(node: TreeNode<V>, at: number, edition: number): void {
   const child = node.children[at];
   if (child === undefined) return;
   if (child.keys.length === 0) {
@@ -109,11 +119,12 @@ export function merge<V>(node: TreeNode<V>, at: number, edition: number): void {
   const left = at > 0 ? at - 1 : at;
   const first = node.children[left];
   const second = node.children[left + 1];
-  if (first === undefined || second === undefined || first.keys.length + second.keys.length > JOINED_ENTRIES) return;
+  if (first === undefined || second === undefined || first.keys.length + second.keys.length > MERGED_MAX_ENTRIES) return;
   const joined: TreeNode<V> = {
     edition,
     leaf: first.leaf,
-    // The second one's own lower bound goes before its children: its first key is not looked at and may be stale.
+    // Use the parent's separator key, because the second node's first key is unused and may be
+    // stale.
     keys: first.leaf ? first.keys.concat(second.keys) : first.keys.concat(node.keys[left + 1] ?? "", second.keys.slice(1)),
     values: first.leaf ? first.values.concat(second.values) : NONE,
     children: first.leaf ? NONE : first.children.concat(second.children),
@@ -123,11 +134,11 @@ export function merge<V>(node: TreeNode<V>, at: number, edition: number): void {
   node.keys.splice(left + 1, 1);
 }
 
-/** How many entries are below. */
-export function count<V>(node: TreeNode<V> | undefined): number {
+/** Returns the number of entries in a subtree. */
+export function countEntries<V>(node: TreeNode<V> | undefined): number {
   if (node === undefined) return 0;
   if (node.leaf) return node.keys.length;
   let sum = 0;
-  for (const child of node.children) sum += count(child);
+  for (const child of node.children) sum += countEntries(child);
   return sum;
 }

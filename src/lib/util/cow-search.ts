@@ -1,10 +1,10 @@
-import { fresh, lowerBound, seat, type TreeNode, type Weigh } from "./cow-node.ts";
+import { createTreeNode, lowerBound, findChildIndex, type TreeNode, type Weigh } from "./cow-node.ts";
 
-/** The value at a key. */
-export function find<V>(root: TreeNode<V>, key: string): V | undefined {
+/** Returns the value stored under `key`. */
+export function findValue<V>(root: TreeNode<V>, key: string): V | undefined {
   let node = root;
   while (!node.leaf) {
-    const child = node.children[seat(node.keys, key)];
+    const child = node.children[findChildIndex(node.keys, key)];
     if (child === undefined) return undefined;
     node = child;
   }
@@ -12,7 +12,7 @@ export function find<V>(root: TreeNode<V>, key: string): V | undefined {
   return node.keys[at] === key ? node.values[at] : undefined;
 }
 
-/** The greatest weight of keys from `from` on that are less than `to`; 0 when there are none. */
+/** Returns the maximum weight of the entries with `from <= key < to`, or 0 if there are none. */
 export function maxBetween<V>(node: TreeNode<V>, from: string, to: string | undefined, weigh: Weigh<V>): number {
   let max = 0;
   if (node.leaf) {
@@ -23,8 +23,8 @@ export function maxBetween<V>(node: TreeNode<V>, from: string, to: string | unde
     }
     return max;
   }
-  const first = seat(node.keys, from);
-  const last = to === undefined ? node.keys.length - 1 : seat(node.keys, to);
+  const first = findChildIndex(node.keys, from);
+  const last = to === undefined ? node.keys.length - 1 : findChildIndex(node.keys, to);
   for (let at = first; at <= last; at++) {
     const child = node.children[at];
     if (child === undefined || child.max <= max) continue;
@@ -33,29 +33,32 @@ export function maxBetween<V>(node: TreeNode<V>, from: string, to: string | unde
   return max;
 }
 
-/** The least key that is not less. */
-export function ceilingOf<V>(node: TreeNode<V>, key: string): string | undefined {
+/** Returns the smallest key that is greater than or equal to `key`. */
+export function findCeilingKey<V>(node: TreeNode<V>, key: string): string | undefined {
   if (node.leaf) return node.keys[lowerBound(node.keys, key)];
-  for (let at = seat(node.keys, key); at < node.children.length; at++) {
+  for (let at = findChildIndex(node.keys, key); at < node.children.length; at++) {
     const child = node.children[at];
-    const found = child === undefined ? undefined : ceilingOf(child, key);
+    const found = child === undefined ? undefined : findCeilingKey(child, key);
     if (found !== undefined) return found;
   }
   return undefined;
 }
 
-/** The greatest key that is less. */
-export function belowOf<V>(node: TreeNode<V>, key: string): string | undefined {
+/** Returns the largest key that is less than `key`. */
+export function findLowerKey<V>(node: TreeNode<V>, key: string): string | undefined {
   if (node.leaf) return node.keys[lowerBound(node.keys, key) - 1];
-  for (let at = seat(node.keys, key); at >= 0; at--) {
+  for (let at = findChildIndex(node.keys, key); at >= 0; at--) {
     const child = node.children[at];
-    const found = child === undefined ? undefined : belowOf(child, key);
+    const found = child === undefined ? undefined : findLowerKey(child, key);
     if (found !== undefined) return found;
   }
   return undefined;
 }
 
-/** Visits entries in order until `visit` gives false; gives false then. */
+/**
+ * Visits entries in order, starting at `from`. Stops and returns false as soon as `visit` returns
+ * false.
+ */
 export function scanFrom<V>(node: TreeNode<V>, from: string, visit: (key: string, value: V) => boolean): boolean {
   if (node.leaf) {
     for (let at = lowerBound(node.keys, from); at < node.keys.length; at++) {
@@ -65,7 +68,7 @@ export function scanFrom<V>(node: TreeNode<V>, from: string, visit: (key: string
     }
     return true;
   }
-  const first = seat(node.keys, from);
+  const first = findChildIndex(node.keys, from);
   for (let at = first; at < node.children.length; at++) {
     const child = node.children[at];
     if (child === undefined || !scanFrom(child, at === first ? from : "", visit)) return false;
@@ -73,28 +76,31 @@ export function scanFrom<V>(node: TreeNode<V>, from: string, visit: (key: string
   return true;
 }
 
-/** Adds the values of keys from `from` on that are less than `to`, in order. Only the leaves at both ends are searched. */
-export function collect<V>(node: TreeNode<V>, from: string, to: string | undefined, into: V[]): void {
+/**
+ * Appends the values with `from <= key < to` in key order. Only the two boundary leaves need a
+ * search.
+ */
+export function collectValues<V>(node: TreeNode<V>, from: string, to: string | undefined, into: V[]): void {
   if (node.leaf) {
     const end = to === undefined ? node.keys.length : lowerBound(node.keys, to);
     for (let at = lowerBound(node.keys, from); at < end; at++) into.push(node.values[at] as V);
     return;
   }
-  const first = seat(node.keys, from);
-  const last = to === undefined ? node.children.length - 1 : seat(node.keys, to);
-  for (let at = first; at <= last; at++) collect(node.children[at] as TreeNode<V>, at === first ? from : "", at === last ? to : undefined, into);
+  const first = findChildIndex(node.keys, from);
+  const last = to === undefined ? node.children.length - 1 : findChildIndex(node.keys, to);
+  for (let at = first; at <= last; at++) collectValues(node.children[at] as TreeNode<V>, at === first ? from : "", at === last ? to : undefined, into);
 }
 
-/** Entries with `from <= key < to`, in order. */
-export function* walk<V>(root: TreeNode<V>, from: string, to: string | undefined): Generator<readonly [string, V]> {
-  // Branches above the leaf at hand, and which child of each comes next: one generator, however deep the tree.
-  const above: { readonly node: TreeNode<V>; next: number }[] = [];
+/** Yields the entries with `from <= key < to` in key order. */
+export function* iterateRange<V>(root: TreeNode<V>, from: string, to: string | undefined): Generator<readonly [string, V]> {
+  // An explicit stack of ancestors and their next child index avoids nested generators.
+  const ancestors: { readonly node: TreeNode<V>; next: number }[] = [];
   let node = root;
   for (let start = from; ; start = "") {
     while (!node.leaf) {
-      const at = seat(node.keys, start);
-      above.push({ node, next: at + 1 });
-      node = node.children[at] ?? fresh<V>(0, true);
+      const at = findChildIndex(node.keys, start);
+      ancestors.push({ node, next: at + 1 });
+      node = node.children[at] ?? createTreeNode<V>(0, true);
     }
     for (let at = lowerBound(node.keys, start); at < node.keys.length; at++) {
       const key = node.keys[at];
@@ -102,10 +108,10 @@ export function* walk<V>(root: TreeNode<V>, from: string, to: string | undefined
       if (key === undefined || value === undefined || (to !== undefined && key >= to)) return;
       yield [key, value];
     }
-    let top = above.at(-1);
+    let top = ancestors.at(-1);
     while (top !== undefined && top.next >= top.node.children.length) {
-      above.pop();
-      top = above.at(-1);
+      ancestors.pop();
+      top = ancestors.at(-1);
     }
     const next = top?.node.children[top.next];
     if (top === undefined || next === undefined) return;

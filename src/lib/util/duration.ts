@@ -1,9 +1,12 @@
-import { numberOfDigits } from "./digits.ts";
+import { parseBoundedDigits } from "./digits.ts";
 
-/** Nanoseconds; all that Go can hold, so a `bigint` is needed beyond 104 days. */
+/**
+ * A duration in nanoseconds. Go's range needs a `bigint`, because a `number` is exact only up to
+ * 104 days.
+ */
 export type Nanoseconds = bigint;
 
-/** A text that is no Go duration. The message is Go's. */
+/** An invalid duration string. The message matches Go's. */
 export class DurationError extends Error {
   override readonly name = "DurationError";
 }
@@ -20,7 +23,10 @@ const UNITS: ReadonlyMap<string, bigint> = new Map([
 ]);
 const LARGEST = (1n << 63n) - 1n;
 
-/** Reads `1h30m`, `-1.5s`, `300ms`, `0`. Go's time.ParseDuration, with its error texts. */
+/**
+ * Parses a duration such as `1h30m`, `-1.5s`, `300ms` or `0`. Matches Go's time.ParseDuration,
+ * including its error messages.
+ */
 export function parseDuration(text: string): Nanoseconds {
   const match = /^([+-]?)(.*)$/s.exec(text);
   const sign = match?.[1] ?? "";
@@ -39,54 +45,54 @@ export function parseDuration(text: string): Nanoseconds {
     const unit = UNITS.get(name);
     if (unit === undefined) throw new DurationError(`time: unknown unit ${quote(name)} in duration ${quote(text)}`);
     rest = rest.slice(name.length);
-    total += numberOfDigits(whole === "" ? "0" : whole) * unit + partOf(fraction ?? "", unit);
+    total += parseBoundedDigits(whole === "" ? "0" : whole) * unit + fractionToNanoseconds(fraction ?? "", unit);
     if (total > LARGEST) throw invalid(text);
   }
   return sign === "-" ? -total : total;
 }
 
-/** Prints like Go: `1h30m0s`, `1.5s`, `300ms`, `0s`. */
+/** Formats a duration as Go does: `1h30m0s`, `1.5s`, `300ms`, `0s`. */
 export function formatDuration(duration: Nanoseconds): string {
   if (duration === 0n) return "0s";
   const sign = duration < 0n ? "-" : "";
   const size = duration < 0n ? -duration : duration;
   if (size < 1_000n) return `${sign}${size}ns`;
-  if (size < 1_000_000n) return `${sign}${decimal(size, 1_000n)}\u00b5s`;
-  if (size < 1_000_000_000n) return `${sign}${decimal(size, 1_000_000n)}ms`;
+  if (size < 1_000_000n) return `${sign}${formatDecimal(size, 1_000n)}\u00b5s`;
+  if (size < 1_000_000_000n) return `${sign}${formatDecimal(size, 1_000_000n)}ms`;
   const minutes = size / 60_000_000_000n;
-  const seconds = `${decimal(size % 60_000_000_000n, 1_000_000_000n)}s`;
+  const seconds = `${formatDecimal(size % 60_000_000_000n, 1_000_000_000n)}s`;
   if (minutes === 0n) return sign + seconds;
   const hours = minutes / 60n;
   return hours === 0n ? `${sign}${minutes}m${seconds}` : `${sign}${hours}h${minutes % 60n}m${seconds}`;
 }
 
-/** Milliseconds, with fractions; what is beyond 2^53 ns loses its last digits. */
+/** Converts to fractional milliseconds. Loses precision above 2^53 ns. */
 export function durationToMs(duration: Nanoseconds): number {
   return Number(duration) / 1e6;
 }
 
-/** From milliseconds; fractions of a nanosecond are cut off. */
+/** Converts milliseconds to a duration, truncating to whole nanoseconds. */
 export function msToDuration(ms: number): Nanoseconds {
   return BigInt(Math.trunc(ms * 1e6));
 }
 
-/** Reads a duration and gives milliseconds. */
+/** Parses a Go duration and returns milliseconds. */
 export function parseDurationMs(text: string): number {
   return durationToMs(parseDuration(text));
 }
 
-/** Prints milliseconds as a Go duration. */
+/** Formats milliseconds as a Go duration. */
 export function formatDurationMs(ms: number): string {
   return formatDuration(msToDuration(ms));
 }
 
-function partOf(fraction: string, unit: bigint): bigint {
-  // more digits than an hour has nanoseconds change nothing
+function fractionToNanoseconds(fraction: string, unit: bigint): bigint {
+  // Further digits are below nanosecond precision, even for hours.
   const digits = fraction.slice(0, 18);
   return digits === "" ? 0n : (BigInt(digits) * unit) / 10n ** BigInt(digits.length);
 }
 
-function decimal(size: bigint, unit: bigint): string {
+function formatDecimal(size: bigint, unit: bigint): string {
   const fraction = String(size % unit)
     .padStart(String(unit).length - 1, "0")
     .replace(/0+$/, "");
@@ -97,7 +103,7 @@ function invalid(text: string): DurationError {
   return new DurationError(`time: invalid duration ${quote(text)}`);
 }
 
-/** Go 1.15 puts the text between quotes as it is. */
+/** Quotes text without escaping it, as Go 1.15 does. */
 function quote(text: string): string {
   return `"${text}"`;
 }

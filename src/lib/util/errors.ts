@@ -1,21 +1,21 @@
 /**
- * Codes of operating errors. They cross RPC as they are; `http/errors.ts` gives each its status. Append only.
+ * Codes of operational errors, sent unchanged over RPC. `http/errors.ts` maps each to an HTTP status. Append only.
  *
- * - `bad-request`: the input is at fault; the message names the field
+ * - `bad-request`: the input is invalid; the message names the field
  * - `permission-denied`, `not-found`, `method-not-allowed`, `conflict`, `too-large`, `too-many-requests`
  * - `no-leader`: no leader is known, or it was lost; nothing was done
- * - `not-leader`: asked of a server that is not (any longer) the leader; nothing was done
- * - `leadership-lost`: the leader lost its office while the write was on its way: it may have happened or not
- * - `timeout`: not answered in time: a write may have happened or not
- * - `unavailable`: cannot be reached, or closing; nothing was done
+ * - `not-leader`: the server is not, or is no longer, the leader; nothing was done
+ * - `leadership-lost`: leadership was lost during the write, which may or may not have been applied
+ * - `timeout`: no response in time; a write may or may not have been applied
+ * - `unavailable`: the target is unreachable or shutting down; nothing was done
  * - `unknown-datacenter`: no path to the datacenter named
  * - `unknown-server`: no such server in raft's configuration; nothing was done
- * - `disk`: the data directory refuses reads or writes
- * - `corrupt`: stored data fails its checksum or its shape
- * - `config`: a configuration source is at fault
- * - `rate-limited`: this agent asks its servers more often than it may (`limits.rpc_rate`); nothing was done
+ * - `disk`: a read or write in the data directory failed
+ * - `corrupt`: stored data failed checksum or schema validation
+ * - `config`: the configuration is invalid
+ * - `rate-limited`: this agent exceeded its RPC rate limit (`limits.rpc_rate`); nothing was done
  * - `unknown-service`: a check names a service that its node does not have in the catalog; nothing was done
- * - `internal`: what Consul answers 500 with its own wording
+ * - `internal`: an error that Consul reports as HTTP 500 with its own message
  */
 export type ErrorCode =
   | "bad-request"
@@ -39,11 +39,17 @@ export type ErrorCode =
   | "unknown-service"
   | "internal";
 
-/** An operating error: something outside Kvorum is as it should not be. Has a code that survives RPC. */
+/**
+ * An operational error, caused by input or the environment rather than a bug. Its code is preserved
+ * across RPC.
+ */
 export class KvorumError extends Error {
   override readonly name: string = "KvorumError";
   readonly code: ErrorCode;
-  /** What the message leaves out because clients compare it, such as the permission that was missing; mostly empty. */
+  /**
+   * Additional context, such as the missing permission, that cannot go in the message because
+   * clients compare that text. Usually empty.
+   */
   readonly detail: string;
 
   constructor(code: ErrorCode, message: string, options?: { readonly cause?: unknown; readonly detail?: string }) {
@@ -53,7 +59,7 @@ export class KvorumError extends Error {
   }
 }
 
-/** No leader is known. The text is Consul's. */
+/** No leader is known. The message matches Consul's. */
 export class NoLeaderError extends KvorumError {
   override readonly name = "NoLeaderError";
   constructor(message = "No cluster leader") {
@@ -61,7 +67,7 @@ export class NoLeaderError extends KvorumError {
   }
 }
 
-/** Whoever asked has gone away, or wants no answer any more. */
+/** The caller disconnected or canceled the request. */
 export class CancelledError extends KvorumError {
   override readonly name = "CancelledError";
   constructor() {
@@ -76,7 +82,7 @@ export class BadRequestError extends KvorumError {
   }
 }
 
-/** What a caught value says, whatever was thrown. */
-export function messageOf(error: unknown): string {
+/** Returns the message of any thrown value. */
+export function getErrorMessage(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }

@@ -7,13 +7,13 @@ const REASONS: Readonly<Record<string, string>> = {
   EROFS: "read-only file system",
 };
 
-/** A file that cannot be used; the text is Go's: `open x: no such file or directory`. */
+/** A failed file operation. The message matches Go's: `open x: no such file or directory`. */
 export class FileError extends Error {
   override readonly name = "FileError";
 }
 
-/** The system's words for a failed file operation, as Go puts them. */
-export function fileError(error: unknown, operation: string, path: string): FileError {
+/** Converts a system error to a `FileError` with Go's wording. */
+export function toFileError(error: unknown, operation: string, path: string): FileError {
   const code = error instanceof Error && "code" in error && typeof error.code === "string" ? error.code : "";
   return new FileError(`${operation} ${path}: ${REASONS[code] ?? (error instanceof Error ? error.message : String(error))}`, { cause: error });
 }

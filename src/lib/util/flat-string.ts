@@ -1,10 +1,11 @@
-/** V8 copies shorter substrings by itself. */
-const SLICED_FROM = 13;
+/** V8 copies substrings shorter than this instead of slicing them. */
+const MIN_SLICE_LENGTH = 13;
 
 /**
- * The same text in memory of its own. A string that a decoder has cut out of a message is a view into all of that message: it keeps the message alive, and `<` on
- * it leaves compiled code each time, which a tree does some twenty times for a key.
+ * Copies a string into its own allocation. A substring from a decoder is a V8 slice that keeps the
+ * whole message alive. Comparing slices with `<` also takes a slow path, and a tree lookup makes
+ * about 20 comparisons.
  */
 export function flatString<Text extends string>(text: Text): Text {
-  return text.length < SLICED_FROM ? text : ([text.charAt(0), text.slice(1)].join("") as Text);
+  return text.length < MIN_SLICE_LENGTH ? text : ([text.charAt(0), text.slice(1)].join("") as Text);
 }

@@ -13,7 +13,7 @@ const SHORT: Readonly<Record<string, string>> = {
 };
 const PRINTABLE = /^[\p{L}\p{M}\p{N}\p{P}\p{S} ]$/u;
 
-/** Bytes between double quotes as Go's `%q` prints them: text that can be read as it is, all else escaped. Go `strconv.Quote`. */
+/** Quotes bytes like Go's `%q` (`strconv.Quote`), escaping everything that is not printable. */
 export function goQuoteBytes(bytes: ByteString): string {
   const buffer = byteStringToBytes(bytes);
   let out = '"';
@@ -30,7 +30,7 @@ export function goQuoteBytes(bytes: ByteString): string {
   return `${out}"`;
 }
 
-/** The same of a text. */
+/** Quotes a string like Go's `%q`. */
 export function goQuote(text: string): string {
   return `"${[...text].map(quoteChar).join("")}"`;
 }
@@ -44,7 +44,7 @@ function quoteChar(char: string): string {
   return point > 0xffff ? `\\U${hex(point, 8)}` : `\\u${hex(point, 4)}`;
 }
 
-/** How many bytes the UTF-8 character at this place has; 0 when it is none. */
+/** Returns the length of the UTF-8 sequence at `at`, or 0 if it is invalid. */
 function sequenceLength(buffer: Buffer, at: number): number {
   const first = buffer[at] ?? 0;
   const length = first < 0x80 ? 1 : first < 0xc2 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : first < 0xf5 ? 4 : 0;
@@ -53,7 +53,7 @@ function sequenceLength(buffer: Buffer, at: number): number {
   return buffer.toString("utf8", at, at + length).includes("\ufffd") && !isReplacement(buffer, at) ? 0 : length;
 }
 
-/** U+FFFD itself, written out. */
+/** Reports whether the bytes at `at` are a literal U+FFFD. */
 function isReplacement(buffer: Buffer, at: number): boolean {
   return buffer[at] === 0xef && buffer[at + 1] === 0xbf && buffer[at + 2] === 0xbd;
 }

@@ -12,13 +12,13 @@ export interface GoTarget {
 
 /** Returns the message of Go's `json.UnmarshalTypeError` for a value of the wrong type. */
 export function formatGoTypeError(value: JsonValue, { type, struct, path, showsNumber = false }: GoTarget): string {
-  const kind = jsonKindOf(value);
+  const kind = getJsonKind(value);
   const found = kind === "number" && showsNumber ? `number ${value}` : kind;
   const target = path === "" ? "Go value" : `Go struct field ${struct}.${path}`;
   return `json: cannot unmarshal ${found} into ${target} of type ${type}`;
 }
 
-function jsonKindOf(value: JsonValue): string {
+function getJsonKind(value: JsonValue): string {
   if (isJsonArray(value)) return "array";
   if (typeof value === "boolean") return "bool";
   return typeof value === "bigint" ? "number" : typeof value;

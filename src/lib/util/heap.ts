@@ -1,9 +1,15 @@
-/** Something that can lie in a `Heap` and be taken out of its middle: `heapAt` is its place there, -1 when it is in none. */
+/**
+ * An element of a `Heap`. `heapAt` is its index, or -1 if it is not in a heap, which allows removal
+ * from any position.
+ */
 export interface HeapItem {
   heapAt: number;
 }
 
-/** A binary heap: smallest first by `before`. Adding, taking and removing cost O(log n); an item is in one heap at most. */
+/**
+ * A binary min-heap ordered by `before`. `add`, `pop` and `remove` are O(log n). An item can be in
+ * only one heap at a time.
+ */
 export class Heap<T extends HeapItem> {
   readonly #items: T[] = [];
   readonly #before: (a: T, b: T) => boolean;
@@ -22,7 +28,7 @@ export class Heap<T extends HeapItem> {
 
   add(item: T): void {
     this.#items.push(item);
-    this.#up(item, this.#items.length - 1);
+    this.#siftUp(item, this.#items.length - 1);
   }
 
   pop(): T | undefined {
@@ -31,18 +37,18 @@ export class Heap<T extends HeapItem> {
     return first;
   }
 
-  /** Takes the item out; nothing happens when it is in no heap. */
+  /** Removes an item. Does nothing if it is not in a heap. */
   remove(item: T): void {
     const at = item.heapAt;
     if (at < 0) return;
     item.heapAt = -1;
     const last = this.#items.pop();
     if (last === undefined || last === item) return;
-    this.#up(last, at);
-    this.#down(last, last.heapAt);
+    this.#siftUp(last, at);
+    this.#siftDown(last, last.heapAt);
   }
 
-  #up(item: T, from: number): void {
+  #siftUp(item: T, from: number): void {
     let at = from;
     while (at > 0) {
       const above = (at - 1) >> 1;
@@ -54,7 +60,7 @@ export class Heap<T extends HeapItem> {
     this.#put(item, at);
   }
 
-  #down(item: T, from: number): void {
+  #siftDown(item: T, from: number): void {
     let at = from;
     for (;;) {
       const left = this.#items[2 * at + 1];

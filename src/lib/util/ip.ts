@@ -1,18 +1,21 @@
 /**
- * The 4 or 16 bytes of an IP address; `undefined` for any other text, and for an address with a zone. As in Go before 1.17, zeros may stand before the numbers
- * of an IPv4 address.
+ * Parses an IP address into 4 or 16 bytes. Returns `undefined` if it is invalid or has a zone. Like
+ * Go before 1.17, accepts leading zeros in IPv4 octets.
  */
-export function ipBytes(text: string): Buffer | undefined {
-  if (text.includes(":")) return ipv6Bytes(text);
-  const whole = ipv4Number(text);
-  if (whole === undefined) return undefined;
+export function parseIpBytes(text: string): Buffer | undefined {
+  if (text.includes(":")) return parseIpv6Bytes(text);
+  const value = parseIpv4Number(text);
+  if (value === undefined) return undefined;
   const bytes = Buffer.allocUnsafe(4);
-  bytes.writeUInt32BE(whole);
+  bytes.writeUInt32BE(value);
   return bytes;
 }
 
-/** The address that 4 or 16 bytes stand for, the first of its longest runs of zeros left out (RFC 5952); `undefined` for another length. */
-export function ipText(bytes: Uint8Array): string | undefined {
+/**
+ * Formats 4 or 16 bytes as an IP address, compressing IPv6 as in RFC 5952. Returns `undefined` for
+ * any other length.
+ */
+export function formatIpBytes(bytes: Uint8Array): string | undefined {
   if (bytes.length === 4) return bytes.join(".");
   if (bytes.length !== 16) return undefined;
   const groups = Array.from({ length: 8 }, (_, at) => (((bytes[2 * at] ?? 0) << 8) | (bytes[2 * at + 1] ?? 0)).toString(16));
@@ -23,24 +26,29 @@ export function ipText(bytes: Uint8Array): string | undefined {
   return `${groups.slice(0, from).join(":")}::${groups.slice(from + longest).join(":")}`;
 }
 
-/** An IPv6 address that stands for an IPv4 one as that one; all others as they are. RFC 4291 §2.5.5.2. */
-export function withoutMapping<B extends Uint8Array>(bytes: B): B {
+/**
+ * Converts an IPv4-mapped IPv6 address to IPv4 (RFC 4291 §2.5.5.2). Other addresses are unchanged.
+ */
+export function unmapIpv4<B extends Uint8Array>(bytes: B): B {
   const isMapped = bytes.length === 16 && bytes[10] === 0xff && bytes[11] === 0xff && bytes.subarray(0, 10).every((byte) => byte === 0);
   return isMapped ? (bytes.subarray(12) as B) : bytes;
 }
 
-/** The address as a number of 32 or 128 bits. */
-export function ipNumber(bytes: Buffer): bigint {
+/** Converts an address to a 32-bit or 128-bit integer. */
+export function ipToBigInt(bytes: Buffer): bigint {
   return BigInt(`0x${bytes.toString("hex")}`);
 }
 
-export function ipOfNumber(value: bigint, family: 4 | 6): string {
-  return ipText(Buffer.from(value.toString(16).padStart(family === 4 ? 8 : 32, "0"), "hex")) ?? "";
+export function formatIpNumber(value: bigint, family: 4 | 6): string {
+  return formatIpBytes(Buffer.from(value.toString(16).padStart(family === 4 ? 8 : 32, "0"), "hex")) ?? "";
 }
 
-/** Four decimal numbers from 0 to 255 as one of 32 bits; `undefined`: anything else. Every DNS answer reads some. */
-function ipv4Number(text: string): number | undefined {
-  let whole = 0;
+/**
+ * Parses dotted decimal into a 32-bit integer, or returns `undefined`. This is on the hot path of
+ * every DNS response.
+ */
+function parseIpv4Number(text: string): number | undefined {
+  let value = 0;
   let part = -1;
   let parts = 1;
   for (let at = 0; at < text.length; at++) {
@@ -50,17 +58,17 @@ function ipv4Number(text: string): number | undefined {
       if (part > 255) return undefined;
     } else {
       if (text[at] !== "." || part === -1) return undefined;
-      whole = whole * 256 + part;
+      value = value * 256 + part;
       part = -1;
       parts += 1;
     }
   }
-  return parts === 4 && part !== -1 ? whole * 256 + part : undefined;
+  return parts === 4 && part !== -1 ? value * 256 + part : undefined;
 }
 
-function ipv6Bytes(text: string): Buffer | undefined {
+function parseIpv6Bytes(text: string): Buffer | undefined {
   const dotted = text.lastIndexOf(":") + 1;
-  const last = text.includes(".", dotted) ? ipv4Number(text.slice(dotted)) : undefined;
+  const last = text.includes(".", dotted) ? parseIpv4Number(text.slice(dotted)) : undefined;
   const plain = last === undefined ? text : `${text.slice(0, dotted)}${(last >>> 16).toString(16)}:${(last & 0xffff).toString(16)}`;
   const [left = "", right, more] = plain.split("::");
   const before = left === "" ? [] : left.split(":");

@@ -1,18 +1,24 @@
 import { exactCopy } from "./byte-collector.ts";
 import type { ByteString } from "./byte-string.ts";
 
-const FIRST_BYTES = 64 * 1024;
-/** From here on a text is handed out as it was written, in memory of its own; shorter ones are copied out of memory that is used again. */
-const OWN_BYTES = 1024 * 1024;
+const INITIAL_CAPACITY_BYTES = 64 * 1024;
+/**
+ * Output of at least this size is returned without copying. Smaller output is copied so that the
+ * buffer can be reused.
+ */
+const ZERO_COPY_MIN_BYTES = 1024 * 1024;
 const ALPHABET = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-/** Two letters of base64 for each twelve bits, the first in the lower byte. */
+/** Maps each 12-bit value to two base64 characters, with the first in the low byte. */
 const PAIRS = Uint16Array.from({ length: 4096 }, (_, bits) => ALPHABET.charCodeAt(bits >> 6) | (ALPHABET.charCodeAt(bits & 63) << 8));
 const PADDING = "=".charCodeAt(0);
 const ZERO = "0".charCodeAt(0);
 
-/** JSON text written as bytes, piece by piece: for long lists, where joining a thousand strings and encoding them costs more than all else. */
-export class JsonBytes {
-  #bytes = Buffer.allocUnsafeSlow(FIRST_BYTES);
+/**
+ * Writes JSON directly into a byte buffer. For long lists, this avoids the dominant cost of joining
+ * and encoding strings.
+ */
+export class JsonByteWriter {
+  #bytes = Buffer.allocUnsafeSlow(INITIAL_CAPACITY_BYTES);
   #size = 0;
 
   get size(): number {
@@ -20,22 +26,22 @@ export class JsonBytes {
   }
 
   ascii(text: string): void {
-    const bytes = this.#room(text.length);
+    const bytes = this.#reserve(text.length);
     const from = this.#size;
     for (let at = 0; at < text.length; at++) bytes[from + at] = text.charCodeAt(at);
     this.#size = from + text.length;
   }
 
   text(text: string): void {
-    const bytes = this.#room(text.length * 3);
+    const bytes = this.#reserve(text.length * 3);
     this.#size += bytes.write(text, this.#size, "utf8");
   }
 
-  /** A whole number from 0 on. */
+  /** Appends a non-negative integer. */
   whole(number: number): void {
     if (number > 0x7fffffff) return this.ascii(String(number));
-    const bytes = this.#room(10);
-    let at = this.#size + digitsOf(number);
+    const bytes = this.#reserve(10);
+    let at = this.#size + countDigits(number);
     this.#size = at;
     let rest = number | 0;
     do {
@@ -48,7 +54,7 @@ export class JsonBytes {
 
   base64(value: ByteString): void {
     const { length } = value;
-    const bytes = this.#room(Math.ceil(length / 3) * 4);
+    const bytes = this.#reserve(Math.ceil(length / 3) * 4);
     const whole = length - (length % 3);
     let to = this.#size;
     for (let at = 0; at < whole; at += 3, to += 4) {
@@ -67,22 +73,22 @@ export class JsonBytes {
     this.#size = to;
   }
 
-  /** Bytes of another text. */
+  /** Appends bytes that are already encoded. */
   bytes(from: Uint8Array): void {
-    this.#room(from.length).set(from, this.#size);
+    this.#reserve(from.length).set(from, this.#size);
     this.#size += from.length;
   }
 
-  /** What was written since the last call. Nobody writes to it any more. */
+  /** Returns the bytes written since the last call. The caller owns the result. */
   take(): Buffer {
     const written = this.#bytes.subarray(0, this.#size);
     this.#size = 0;
-    if (written.length < OWN_BYTES) return exactCopy(written);
-    this.#bytes = Buffer.allocUnsafeSlow(FIRST_BYTES);
+    if (written.length < ZERO_COPY_MIN_BYTES) return exactCopy(written);
+    this.#bytes = Buffer.allocUnsafeSlow(INITIAL_CAPACITY_BYTES);
     return written;
   }
 
-  #room(more: number): Buffer {
+  #reserve(more: number): Buffer {
     const needed = this.#size + more;
     if (needed > this.#bytes.length) {
       const larger = Buffer.allocUnsafeSlow(Math.max(needed, this.#bytes.length * 2));
@@ -99,7 +105,7 @@ function writePair(bytes: Buffer, at: number, bits: number): void {
   bytes[at + 1] = pair >> 8;
 }
 
-function digitsOf(number: number): number {
+function countDigits(number: number): number {
   let digits = 1;
   for (let limit = 10; number >= limit; limit *= 10) digits += 1;
   return digits;

@@ -1,7 +1,7 @@
 import type { JsonObject, JsonValue } from "./json.ts";
 import { describePosition } from "./text-file.ts";
 
-/** What is not JSON. The message is Go's (encoding/json), since Consul's clients see it. */
+/** Invalid JSON. The message matches Go's encoding/json, because Consul clients see it. */
 export class JsonSyntaxError extends Error {
   override readonly name = "JsonSyntaxError";
   /** The position of the unexpected character in the text, if there is one. */
@@ -13,13 +13,14 @@ export class JsonSyntaxError extends Error {
   }
 }
 
-/** A deeper nesting than this is refused; Go allows 10,000, which would cost this parser its stack. */
+/** Maximum nesting depth. Go allows 10,000, which would overflow this parser's stack. */
 const MAX_DEPTH = 1_000;
 
 /**
- * Reads the first JSON value of a text, as Go's `json.Decoder` does: what follows it is not looked at.
- * Objects have no prototype, so that a member may have any name; of members of one name the last counts.
- * Throws `JsonSyntaxError` with Go's words: `EOF` when there is no value, `unexpected EOF` when it is cut off.
+ * Parses the first JSON value in the text and ignores the rest, like Go's `json.Decoder`. Objects
+ * have no prototype, so any key is safe; for duplicate keys, the last one wins. Throws
+ * `JsonSyntaxError` with Go's message, such as `EOF` for empty input or `unexpected EOF` for
+ * truncated input.
  */
 export function parseJson(text: string): JsonValue {
   const parser = new Parser(text);
@@ -27,7 +28,7 @@ export function parseJson(text: string): JsonValue {
   return parser.value("looking for beginning of value", 0);
 }
 
-/** Reads a text that is one JSON value and nothing else, as Go's `json.Unmarshal` does. */
+/** Parses text that contains exactly one JSON value, like Go's `json.Unmarshal`. */
 export function parseWholeJson(text: string): JsonValue {
   const parser = new Parser(text);
   if (parser.atEnd()) throw new JsonSyntaxError("unexpected end of JSON input");
@@ -47,11 +48,14 @@ export function parseJsonFile(text: string): JsonValue {
   }
 }
 
-/** A whole number with more is refused: Go has no type for it either, and to read a million digits would keep the loop for half a second. */
+/**
+ * Maximum digits in an integer. Go has no type for longer ones, and parsing a million digits would
+ * block the event loop for half a second.
+ */
 const MAX_DIGITS = 1_000;
 
 const ESCAPES: Readonly<Record<string, string>> = { '"': '"', "\\": "\\", "/": "/", b: "\b", f: "\f", n: "\n", r: "\r", t: "\t" };
-const LONE = /\p{Surrogate}/gu;
+const LONE_SURROGATE = /\p{Surrogate}/gu;
 const NUMBER_START = /[-0-9]/;
 
 class Parser {
@@ -62,7 +66,7 @@ class Parser {
     this.#text = text;
   }
 
-  /** Skips blanks; true when nothing is left. */
+  /** Skips whitespace and reports whether the input is exhausted. */
   atEnd(): boolean {
     for (; this.#at < this.#text.length; this.#at++) {
       const code = this.#text.charCodeAt(this.#at);
@@ -71,14 +75,14 @@ class Parser {
     return true;
   }
 
-  unexpected(where: string): JsonSyntaxError {
+  unexpected(context: string): JsonSyntaxError {
     const char = this.#text[this.#at];
-    return new JsonSyntaxError(char === undefined ? "unexpected EOF" : `invalid character ${quoteChar(char)} ${where}`, this.#at);
+    return new JsonSyntaxError(char === undefined ? "unexpected EOF" : `invalid character ${quoteChar(char)} ${context}`, this.#at);
   }
 
-  value(where: string, depth: number): JsonValue {
+  value(context: string, depth: number): JsonValue {
     if (depth > MAX_DEPTH) throw new JsonSyntaxError("exceeded max depth");
-    if (this.atEnd()) throw this.unexpected(where);
+    if (this.atEnd()) throw this.unexpected(context);
     const char = this.#text[this.#at] ?? "";
     if (char === '"') return this.#string();
     if (char === "{") return this.#object(depth);
@@ -87,7 +91,7 @@ class Parser {
     if (char === "f") return this.#word("false", false);
     if (char === "n") return this.#word("null", null);
     if (NUMBER_START.test(char)) return this.#number();
-    throw this.unexpected(where);
+    throw this.unexpected(context);
   }
 
   #object(depth: number): JsonObject {
@@ -126,9 +130,9 @@ class Parser {
     }
   }
 
-  /** The next character that is no blank; throws at the end. */
-  #next(where: string): string {
-    if (this.atEnd()) throw this.unexpected(where);
+  /** Returns the next non-whitespace character. Throws at the end of the input. */
+  #next(context: string): string {
+    if (this.atEnd()) throw this.unexpected(context);
     return this.#text[this.#at] ?? "";
   }
 
@@ -157,10 +161,10 @@ class Parser {
       }
     }
     out += this.#text.slice(from, this.#at++);
-    return out.replace(LONE, "\ufffd");
+    return out.replace(LONE_SURROGATE, "\ufffd");
   }
 
-  /** Stands on a backslash, ends behind the escape. */
+  /** Consumes the escape sequence that starts at the current backslash. */
   #escape(): string {
     const char = this.#text[++this.#at];
     if (char === "u") {
@@ -173,40 +177,40 @@ class Parser {
       this.#at++;
       return String.fromCharCode(code);
     }
-    const meant = char === undefined ? undefined : ESCAPES[char];
-    if (meant === undefined) throw this.unexpected("in string escape code");
+    const decoded = char === undefined ? undefined : ESCAPES[char];
+    if (decoded === undefined) throw this.unexpected("in string escape code");
     this.#at++;
-    return meant;
+    return decoded;
   }
 
   #number(): number | bigint {
     const start = this.#at;
-    let whole = true;
+    let isInteger = true;
     if (this.#text[this.#at] === "-") this.#at++;
     if (this.#text[this.#at] === "0") this.#at++;
     else this.#digits("in numeric literal");
     if (this.#text[this.#at] === ".") {
-      whole = false;
+      isInteger = false;
       this.#at++;
       this.#digits("after decimal point in numeric literal");
     }
     if (this.#text[this.#at] === "e" || this.#text[this.#at] === "E") {
-      whole = false;
+      isInteger = false;
       this.#at++;
       if (this.#text[this.#at] === "+" || this.#text[this.#at] === "-") this.#at++;
       this.#digits("in exponent of numeric literal");
     }
     const literal = this.#text.slice(start, this.#at);
     const value = Number(literal);
-    if (whole && literal.length > MAX_DIGITS) throw new JsonSyntaxError(`cannot unmarshal a number of ${literal.length} digits`);
-    if (!whole && !Number.isFinite(value)) throw new JsonSyntaxError(`json: cannot unmarshal number ${literal.slice(0, 100)} into Go value of type float64`);
-    return whole && !Number.isSafeInteger(value) ? BigInt(literal) : value;
+    if (isInteger && literal.length > MAX_DIGITS) throw new JsonSyntaxError(`cannot unmarshal a number of ${literal.length} digits`);
+    if (!isInteger && !Number.isFinite(value)) throw new JsonSyntaxError(`json: cannot unmarshal number ${literal.slice(0, 100)} into Go value of type float64`);
+    return isInteger && !Number.isSafeInteger(value) ? BigInt(literal) : value;
   }
 
-  #digits(where: string): void {
+  #digits(context: string): void {
     const start = this.#at;
     while (isDigit(this.#text.charCodeAt(this.#at))) this.#at++;
-    if (this.#at === start) throw this.unexpected(where);
+    if (this.#at === start) throw this.unexpected(context);
   }
 }
 
@@ -214,7 +218,7 @@ function isDigit(code: number): boolean {
   return code >= 0x30 && code <= 0x39;
 }
 
-/** A character in single quotes, as Go's scanner names it. */
+/** Quotes a character as Go's JSON scanner does in error messages. */
 function quoteChar(char: string): string {
   if (char === "'") return "'\\''";
   if (char === '"') return "'\"'";
@@ -224,6 +228,6 @@ function quoteChar(char: string): string {
   const name = named[char];
   if (name !== undefined) return `'${name}'`;
   if (code < 0x20 || code === 0x7f) return `'\\x${code.toString(16).padStart(2, "0")}'`;
-  // Go looks at one byte of UTF-8 at a time and names that byte as if it were a character
+  // Go scans bytes, so it prints the first UTF-8 byte as if it were a character.
   return code < 0x80 ? `'${char}'` : `'${String.fromCharCode(Buffer.from(char, "utf8")[0] ?? code)}'`;
 }

@@ -1,8 +1,8 @@
 import { type ByteString, byteStringToUtf8 } from "./byte-string.ts";
 
 /**
- * A JSON value as Kvorum reads and writes it. Whole numbers beyond 2^53 are `bigint`s, so that a uint64 survives.
- * A member that is `undefined` is left out when written; none is ever read.
+ * A JSON value. Integers beyond 2^53 are `bigint`s, so that uint64 values stay exact. `undefined`
+ * properties are omitted on output and never produced by parsing.
  */
 export type JsonValue = null | boolean | number | bigint | string | readonly JsonValue[] | JsonObject;
 export interface JsonObject {
@@ -10,16 +10,20 @@ export interface JsonObject {
 }
 
 const PLAIN = /^[\x20\x21\x23-\x25\x27-\x3b\x3d\x3f-\x5b\x5d-\x7f]*$/;
-// control characters are what does not lie between the blank and the end
+// The second alternative matches control characters (below U+0020).
 const SPECIAL = /["\\<>&\u2028\u2029\ud800-\udfff]|[^ -\uffff]/;
 const SURROGATE = /[\ud800-\udfff]/;
 const UNLIKE_GO = /[<>&\u2028\u2029]|\\[bfu]/;
-const LONE = /\p{Surrogate}/gu;
+const LONE_SURROGATE = /\p{Surrogate}/gu;
 
-/** Compact JSON with Go's escapes: `<`, `>`, `&`, U+2028 and U+2029 are never written as they are (encoding/json, HTML-safe). */
+/**
+ * Serializes compact JSON. Like Go's encoding/json, always escapes `<`, `>`, `&`, U+2028 and
+ * U+2029.
+ */
 export function writeJson(value: JsonValue): string {
   if (typeof value === "string") return quoteJson(value);
-  // of numbers JavaScript and Go print the same form: shortest, exponents below 1e-6 and from 1e21 on
+  // JavaScript and Go format numbers identically: shortest form, with exponents below 1e-6 and from
+  // 1e21.
   if (value === null || typeof value !== "object") return String(value);
   if (isJsonArray(value)) {
     let text = "[";
@@ -34,50 +38,57 @@ export function writeJson(value: JsonValue): string {
   return `${text}}`;
 }
 
-/** The same text as `writeJson`, by the engine's own writer wherever the two agree: several times as fast for large values. */
+/**
+ * Returns the same text as `writeJson`, but uses `JSON.stringify` where the two agree. Several
+ * times faster for large values.
+ */
 export function writeLargeJson(value: JsonValue): string {
   try {
     const text = JSON.stringify(value);
     return UNLIKE_GO.test(text) ? writeJson(value) : text;
   } catch {
-    return writeJson(value); // it has a bigint
+    return writeJson(value); // The value contains a bigint.
   }
 }
 
-/** Whether a JSON value is a list; `Array.isArray` does not narrow read-only ones. */
+/** Reports whether a JSON value is an array. `Array.isArray` does not narrow read-only arrays. */
 export function isJsonArray(value: JsonValue | undefined): value is readonly JsonValue[] {
   return Array.isArray(value);
 }
 
-/** Whether a JSON value is an object. */
 export function isJsonObject(value: JsonValue | undefined): value is JsonObject {
   return typeof value === "object" && value !== null && !Array.isArray(value);
 }
 
-/** A JSON string, quotes included. A lone surrogate becomes U+FFFD, as in Go. */
+/** Quotes text as a JSON string. A lone surrogate becomes U+FFFD, as in Go. */
 export function quoteJson(text: string): string {
   if (PLAIN.test(text)) return `"${text}"`;
   if (!SPECIAL.test(text)) return `"${text}"`;
-  const whole = SURROGATE.test(text) ? text.replace(LONE, "\ufffd") : text;
+  const wellFormed = SURROGATE.test(text) ? text.replace(LONE_SURROGATE, "\ufffd") : text;
   let out = '"';
   let from = 0;
-  for (let at = 0; at < whole.length; at++) {
-    const code = escapeOf(whole.charCodeAt(at));
+  for (let at = 0; at < wellFormed.length; at++) {
+    const code = getEscape(wellFormed.charCodeAt(at));
     if (code === undefined) continue;
-    out += whole.slice(from, at) + code;
+    out += wellFormed.slice(from, at) + code;
     from = at + 1;
   }
-  return `${out}${whole.slice(from)}"`;
+  return `${out}${wellFormed.slice(from)}"`;
 }
 
-/** A JSON string of bytes that should be UTF-8; each byte that is not becomes the escape `\ufffd`, as Go writes it. */
+/**
+ * Quotes UTF-8 bytes as a JSON string. Each invalid byte becomes the escape for U+FFFD, as in Go.
+ */
 export function quoteJsonBytes(bytes: ByteString): string {
   if (PLAIN.test(bytes)) return `"${bytes}"`;
   const text = byteStringToUtf8(bytes);
-  return text.includes("\ufffd") ? quoteBroken(bytes) : quoteJson(text);
+  return text.includes("\ufffd") ? quoteInvalidUtf8(bytes) : quoteJson(text);
 }
 
-/** Lays compact JSON out like Go's `json.Indent`: `[]` and `{}` stay together, a blank after each colon. */
+/**
+ * Indents compact JSON like Go's `json.Indent`: `[]` and `{}` stay on one line, and a space follows
+ * each colon.
+ */
 export function indentJson(text: string, indent = "    "): string {
   let out = "";
   let depth = 0;
@@ -110,7 +121,7 @@ export function indentJson(text: string, indent = "    "): string {
   return out + text.slice(from);
 }
 
-/** The place of the quote that closes the string opened at `open`. */
+/** Returns the index of the quote that closes the string starting at `open`. */
 function endOfString(text: string, open: number): number {
   for (let close = text.indexOf('"', open + 1); close !== -1; close = text.indexOf('"', close + 1)) {
     let slashes = 0;
@@ -120,9 +131,9 @@ function endOfString(text: string, open: number): number {
   return text.length;
 }
 
-/** `undefined`: the character is written as it is. */
-function escapeOf(code: number): string | undefined {
-  // nearly all are letters
+/** Returns the escape sequence for a character, or `undefined` if it needs none. */
+function getEscape(code: number): string | undefined {
+  // Fast path for lowercase letters and most other text.
   if (code > 0x5c && code !== 0x2028 && code !== 0x2029) return undefined;
   if (code === 0x22) return '\\"';
   if (code === 0x5c) return "\\\\";
@@ -135,7 +146,7 @@ function escapeOf(code: number): string | undefined {
   return undefined;
 }
 
-function quoteBroken(bytes: ByteString): string {
+function quoteInvalidUtf8(bytes: ByteString): string {
   let out = "";
   for (let at = 0; at < bytes.length; ) {
     const length = runeLength(bytes, at);
@@ -145,7 +156,7 @@ function quoteBroken(bytes: ByteString): string {
   return `"${out}"`;
 }
 
-/** How many bytes the UTF-8 character at `at` has; 0 when there is none. */
+/** Returns the length of the UTF-8 sequence at `at`, or 0 if it is invalid. */
 function runeLength(bytes: string, at: number): number {
   const first = bytes.charCodeAt(at);
   if (first < 0x80) return 1;

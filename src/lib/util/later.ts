@@ -1,59 +1,64 @@
 import { assert } from "./assert.ts";
 
-/** A value that is there, that comes by a call, or that comes by a promise. */
-export type Soon<T> = T | Later<T> | Promise<T>;
+/** A value that is available immediately, through a `Later`, or through a promise. */
+export type MaybeAsync<T> = T | Later<T> | Promise<T>;
 
-/** Who is told how it went. */
-interface Next<T> {
+/** Receives the result of a `Later`. */
+interface Continuation<T> {
   take(value: T): void;
   fail(error: unknown): void;
 }
 
 /**
- * A value that comes once, and is handed on in the very call that brings it. Of a thousand that wait for one change, the first has its answer
- * before the second is looked at; with promises each of them goes through a microtask for every function in between, all before the first.
- * Thousands wait at a time, so it is small: an object for each step, and no functions of its own.
+ * A single-consumer future that runs its continuation synchronously when it settles.
+ *
+ * When a thousand requests wait for one change, the first gets its response before the second is
+ * processed. With promises, all of them would advance one microtask at a time, delaying even the
+ * first. Thousands can be pending, so each step allocates one object and no closures.
  */
 export class Later<T> implements PromiseLike<T> {
   #outcome: { readonly value: T } | { readonly error: unknown } | undefined;
-  #next: Next<T> | undefined;
+  #next: Continuation<T> | undefined;
 
-  /** For who brings the value. Only the first word counts. */
+  /** Resolves with a value. Only the first call to `settle` or `fail` has an effect. */
   settle(value: T): void {
     if (this.#outcome !== undefined) return;
     this.#outcome = { value };
     this.#next?.take(value);
   }
 
-  /** For who has to say that it does not come. */
+  /** Rejects with an error. */
   fail(error: unknown): void {
     if (this.#outcome !== undefined) return;
     this.#outcome = { error };
     this.#next?.fail(error);
   }
 
-  /** For the one who waits. One of the two is called, in this call when it is known already. What they throw goes to who settles. */
+  /**
+   * Registers the only consumer. If already settled, calls it immediately. Exceptions from the
+   * callbacks propagate to the code that settles the value.
+   */
   on(done: (value: T) => void, failed: (error: unknown) => void): void {
-    this.#tell({ take: done, fail: failed });
+    this.#subscribe({ take: done, fail: failed });
   }
 
-  /** What `to` makes of the value, and its failure when it throws. */
-  map<U>(to: (value: T) => U): Later<U> {
-    const mapped = new Mapped(to);
-    this.#tell(mapped);
+  /** Returns a `Later` for the result of `transform`, which fails if `transform` throws. */
+  map<U>(transform: (value: T) => U): Later<U> {
+    const mapped = new MappedLater(transform);
+    this.#subscribe(mapped);
     return mapped;
   }
 
-  #tell(next: Next<T>): void {
-    assert(this.#next === undefined, "a later value has one who waits for it");
+  #subscribe(next: Continuation<T>): void {
+    assert(this.#next === undefined, "a Later can have only one consumer");
     this.#next = next;
     if (this.#outcome === undefined) return;
     if ("value" in this.#outcome) next.take(this.#outcome.value);
     else next.fail(this.#outcome.error);
   }
 
-  /** For `await`, in functions that need not be quick. */
-  // biome-ignore lint/suspicious/noThenProperty: so that whoever awaits a `Soon` need not know what it is
+  /** Supports `await`, for code that is not latency-sensitive. */
+  // biome-ignore lint/suspicious/noThenProperty: lets callers await any `MaybeAsync` value
   then<U = T, V = never>(done?: ((value: T) => U | PromiseLike<U>) | null, failed?: ((error: unknown) => V | PromiseLike<V>) | null): Promise<U | V> {
     return this.promise().then(done, failed);
   }
@@ -63,48 +68,51 @@ export class Later<T> implements PromiseLike<T> {
   }
 }
 
-/** What is made of another later value. */
-class Mapped<T, U> extends Later<U> implements Next<T> {
-  readonly #to: (value: T) => U;
+/** A `Later` that transforms the result of another. */
+class MappedLater<T, U> extends Later<U> implements Continuation<T> {
+  readonly #transform: (value: T) => U;
 
-  constructor(to: (value: T) => U) {
+  constructor(transform: (value: T) => U) {
     super();
-    this.#to = to;
+    this.#transform = transform;
   }
 
   take(value: T): void {
-    let made: U;
+    let mapped: U;
     try {
-      made = this.#to(value);
+      mapped = this.#transform(value);
     } catch (error) {
       this.fail(error);
       return;
     }
-    this.settle(made);
+    this.settle(mapped);
   }
 }
 
-/** What `to` makes of a value, as soon as it is there. */
-export function after<T, U>(value: Soon<T>, to: (value: T) => U): Soon<U> {
-  if (value instanceof Later) return value.map(to);
-  return value instanceof Promise ? value.then(to) : to(value);
+/** Applies `transform` to a value as soon as it is available. */
+export function mapWhenReady<T, U>(value: MaybeAsync<T>, transform: (value: T) => U): MaybeAsync<U> {
+  if (value instanceof Later) return value.map(transform);
+  return value instanceof Promise ? value.then(transform) : transform(value);
 }
 
-/** The same value for who can wait for promises only. */
-export function promised<T>(value: Soon<T>): T | Promise<T> {
+/** Converts a `Later` to a promise. Other values are unchanged. */
+export function toAwaitable<T>(value: MaybeAsync<T>): T | Promise<T> {
   return value instanceof Later ? value.promise() : value;
 }
 
-/** Runs a question to its end as a promise, which also rejects with what the question throws at once. */
-export async function asPromise<T>(ask: () => Soon<T>): Promise<T> {
-  return ask();
+/**
+ * Calls `operation` and returns its result as a promise. A synchronous exception becomes a
+ * rejection.
+ */
+export async function asPromise<T>(operation: () => MaybeAsync<T>): Promise<T> {
+  return operation();
 }
 
-/** Says how a question ended, and gives its answer no later than it comes. */
-export function noting<T>(ask: () => Soon<T>, { done, failed }: { readonly done: () => void; readonly failed: () => void }): Soon<T> {
-  let answer: Soon<T>;
+/** Calls `operation` and reports its outcome to `done` or `failed`, without delaying the result. */
+export function observeOutcome<T>(operation: () => MaybeAsync<T>, { done, failed }: { readonly done: () => void; readonly failed: () => void }): MaybeAsync<T> {
+  let result: MaybeAsync<T>;
   try {
-    answer = ask();
+    result = operation();
   } catch (error) {
     failed();
     throw error;
@@ -113,19 +121,19 @@ export function noting<T>(ask: () => Soon<T>, { done, failed }: { readonly done:
     done();
     return value;
   };
-  if (answer instanceof Later) {
-    const told = new Later<T>();
-    answer.on(
-      (value) => told.settle(pass(value)),
+  if (result instanceof Later) {
+    const forwarded = new Later<T>();
+    result.on(
+      (value) => forwarded.settle(pass(value)),
       (error) => {
         failed();
-        told.fail(error);
+        forwarded.fail(error);
       },
     );
-    return told;
+    return forwarded;
   }
-  if (!(answer instanceof Promise)) return pass(answer);
-  return answer.then(pass, (error: unknown) => {
+  if (!(result instanceof Promise)) return pass(result);
+  return result.then(pass, (error: unknown) => {
     failed();
     throw error;
   });

@@ -1,12 +1,14 @@
 import { RE2JS, RE2JSException } from "re2js";
-import { patternSize } from "./pattern-size.ts";
+import { estimatePatternSize } from "./pattern-size.ts";
 
-/** Steps of one expression: compiling so many takes 50 ms, for which everything else waits. */
+/**
+ * Maximum size of a compiled pattern. Compiling this many steps blocks the event loop for 50 ms.
+ */
 const STEPS_MAX = 10_000;
 
 /**
- * A regular expression in the syntax of Go's regexp (RE2) whose work is bounded by pattern times text: for expressions that come
- * from outside.
+ * A regular expression in Go's RE2 syntax, safe for untrusted patterns. Matching takes time
+ * proportional to pattern size times text length.
  */
 export class LinearPattern {
   readonly #pattern: RE2JS;
@@ -15,24 +17,27 @@ export class LinearPattern {
     this.#pattern = pattern;
   }
 
-  /** `undefined` when it is no valid expression, or too large a one. */
+  /** Compiles a pattern. Returns `undefined` if it is invalid or too large. */
   static parse(pattern: string): LinearPattern | undefined {
     const compiled = compile(pattern);
     return typeof compiled === "string" ? undefined : new LinearPattern(compiled);
   }
 
-  /** Why it is no valid expression, in Go's words; `undefined` when it is one. */
-  static fault(pattern: string): string | undefined {
+  /** Returns Go's error message for an invalid pattern, or `undefined` if it is valid. */
+  static validate(pattern: string): string | undefined {
     const compiled = compile(pattern);
     return typeof compiled === "string" ? compiled : undefined;
   }
 
-  /** Whether some part of the text matches. */
+  /** Reports whether the text contains a match. */
   test(text: string): boolean {
     return this.#pattern.test(text);
   }
 
-  /** The first match and what its groups took, as Go's `FindStringSubmatch`. A group that took no part is `undefined`. `undefined` when there is no match. */
+  /**
+   * Returns the first match and its groups, like Go's `FindStringSubmatch`, or `undefined` if there
+   * is no match. Unmatched groups are `undefined`.
+   */
   exec(text: string): readonly (string | undefined)[] | undefined {
     const matcher = this.#pattern.matcher(text);
     if (!matcher.find()) return undefined;
@@ -41,12 +46,12 @@ export class LinearPattern {
 }
 
 function compile(pattern: string): RE2JS | string {
-  if (patternSize(pattern) > STEPS_MAX) return `error parsing regexp: expression is too large: \`${STEPS_MAX} steps\``;
+  if (estimatePatternSize(pattern) > STEPS_MAX) return `error parsing regexp: expression is too large: \`${STEPS_MAX} steps\``;
   try {
     return RE2JS.compile(pattern);
   } catch (error) {
     if (!(error instanceof RE2JSException)) throw error;
-    // Go names the part that is at fault, also where it is none.
+    // Go always quotes the invalid part of the pattern, even if it is empty.
     return error.message.endsWith("`") ? error.message : `${error.message}: \`\``;
   }
 }

@@ -1,24 +1,25 @@
 /**
- * How deep arrays and objects may be nested: as deep as JSON from outside (1,000), which is kept within rows that are sent within answers, and room
- * for those. A decoder's stack ends at some thousands.
+ * Maximum nesting depth: the 1,000 levels allowed in client JSON, plus room for the rows and
+ * responses that wrap it. A decoder's stack overflows at a few thousand.
  */
 const MAX_DEPTH = 1_100;
 
-/** A member of this name is one like any other to MessagePack, and not to a decoder that sets members one by one. */
+/** An ordinary key in MessagePack, but unsafe for a decoder that assigns properties one by one. */
 const PROTO = Buffer.from("__proto__");
 
 /**
- * Walks over MessagePack without making values. Gives what is wrong, or `undefined`: exactly one value, whole, not too deep,
- * no collection that claims more members than bytes are left, text as keys, and of the extensions only `undefined` (type 0).
- * A decoder may then be let loose on it, one for `__proto__` as a key when there is one. MessagePack specification, formats.
+ * Validates MessagePack without decoding it, and returns the first problem found. Valid input is
+ * exactly one complete value within the depth limit, with string keys, no collection longer than
+ * the remaining bytes, and no extension except `undefined` (type 0). `hasProto` tells the caller to
+ * use a decoder that is safe for `__proto__` keys.
  */
 export function checkMsgpack(bytes: Uint8Array): { readonly fault: string | undefined; readonly hasProto: boolean } {
-  const walk = new Walk(bytes);
-  const fault = walk.value(0) ?? (walk.at === bytes.length ? undefined : `${bytes.length - walk.at} bytes too many`);
-  return { fault, hasProto: walk.hasProto };
+  const scanner = new MsgpackScanner(bytes);
+  const fault = scanner.value(0) ?? (scanner.at === bytes.length ? undefined : `${bytes.length - scanner.at} trailing bytes`);
+  return { fault, hasProto: scanner.hasProto };
 }
 
-class Walk {
+class MsgpackScanner {
   readonly #bytes: Uint8Array;
   at = 0;
   hasProto = false;
@@ -29,7 +30,7 @@ class Walk {
 
   value(depth: number): string | undefined {
     const tag = this.#bytes[this.at++];
-    if (tag === undefined) return "cut short";
+    if (tag === undefined) return "truncated input";
     if (tag <= 0x7f || tag >= 0xe0) return undefined;
     if (tag <= 0x8f) return this.#members(tag & 0x0f, true, depth);
     if (tag <= 0x9f) return this.#members(tag & 0x0f, false, depth);
@@ -83,10 +84,10 @@ class Walk {
 
   #members(count: number, pairs: boolean, depth: number): string | undefined {
     if (depth >= MAX_DEPTH) return `nested deeper than ${MAX_DEPTH}`;
-    const room = this.#bytes.length - this.at;
-    if ((pairs ? count * 2 : count) > room) return "a collection with more members than bytes";
+    const remainingBytes = this.#bytes.length - this.at;
+    if ((pairs ? count * 2 : count) > remainingBytes) return "a collection length exceeds the remaining input";
     for (let i = 0; i < count; i++) {
-      if (pairs && !this.#startsText()) return "an object key that is not text";
+      if (pairs && !this.#startsText()) return "an object key is not a string";
       if (pairs && this.#startsProto()) this.hasProto = true;
       const fault = (pairs ? this.value(depth + 1) : undefined) ?? this.value(depth + 1);
       if (fault !== undefined) return fault;
@@ -105,11 +106,14 @@ class Walk {
   }
 
   #undefined(): string | undefined {
-    if (this.#bytes[this.at] !== 0) return "an extension that is not ours";
+    if (this.#bytes[this.at] !== 0) return "unsupported extension type";
     return this.#skip(2);
   }
 
-  /** Big-endian; beyond any length when cut short. */
+  /**
+   * Reads a big-endian length. If the input is truncated, returns a value larger than any valid
+   * length.
+   */
   #number(width: number): number {
     let n = 0;
     for (let i = 0; i < width; i++) n = n * 256 + (this.#bytes[this.at++] ?? Number.MAX_SAFE_INTEGER);
@@ -118,6 +122,6 @@ class Walk {
 
   #skip(count: number): string | undefined {
     this.at += count;
-    return this.at <= this.#bytes.length ? undefined : "cut short";
+    return this.at <= this.#bytes.length ? undefined : "truncated input";
   }
 }

@@ -1,18 +1,22 @@
 import { Packr, Unpackr } from "msgpackr";
-import { KvorumError, messageOf } from "./errors.ts";
+import { KvorumError, getErrorMessage } from "./errors.ts";
 import { checkMsgpack } from "./msgpack-check.ts";
 
 const packr = new Packr({ useRecords: false, mapsAsObjects: true, encodeUndefinedAsNil: false, int64AsType: "bigint" });
-/** Writes objects of any number of members; the other one, which is quicker, only those of up to 65,535. */
+/**
+ * Fallback encoder for objects with more than 65,535 keys, which the faster default encoder cannot
+ * write.
+ */
 const widePackr = new Packr({ useRecords: false, mapsAsObjects: true, encodeUndefinedAsNil: false, int64AsType: "bigint", variableMapSize: true });
 const unpackr = new Unpackr({ useRecords: false, mapsAsObjects: true, int64AsType: "bigint" });
-/** For a member named `__proto__`, which the other one would rename. */
+/** Decoder for data with a `__proto__` key, which the default decoder would rename. */
 const mapUnpackr = new Unpackr({ useRecords: false, mapsAsObjects: false, int64AsType: "bigint" });
 
 /**
- * Encodes plain data as MessagePack: objects, arrays, text, numbers, booleans, `undefined`, `Uint8Array`, and `bigint` within 64 bits.
- * A `number` comes back as a number and a `bigint` as a bigint. Throws `KvorumError` with code `too-large` for what cannot be written, such as a
- * bigint beyond 64 bits. The bytes may be a view into a larger buffer, which nobody writes to any more.
+ * Encodes plain data as MessagePack: objects, arrays, strings, numbers, booleans, `undefined`,
+ * `Uint8Array` and 64-bit `bigint`. Numbers and bigints keep their types when decoded. Throws
+ * `too-large` for a value that cannot be encoded, such as a bigint beyond 64 bits. The result may
+ * be a view into a larger buffer, but is never overwritten.
  */
 export function encodeMsgpack(value: unknown): Buffer {
   try {
@@ -26,27 +30,27 @@ function encodeWide(value: unknown): Buffer {
   try {
     return widePackr.pack(value);
   } catch (cause) {
-    throw new KvorumError("too-large", `Cannot encode message: ${messageOf(cause)}`, { cause });
+    throw new KvorumError("too-large", `Cannot encode message: ${getErrorMessage(cause)}`, { cause });
   }
 }
 
 /**
- * Decodes what `encodeMsgpack` makes; anything else may come in and is refused: the whole shape is checked against the length
- * that is there, the depth and the extensions that are ours, before a value is made.
+ * Decodes the output of `encodeMsgpack`. Safe for untrusted input: lengths, depth and extension
+ * types are validated before any value is created.
  *
- * Byte strings in the result are views into `bytes`. Throws `KvorumError` with code `corrupt`.
+ * Binary values in the result are views into `bytes`. Throws `KvorumError` with code `corrupt`.
  */
 export function decodeMsgpack(bytes: Uint8Array): unknown {
   const { fault, hasProto } = checkMsgpack(bytes);
   if (fault !== undefined) throw new KvorumError("corrupt", `Cannot decode message: ${fault}`);
   try {
-    return hasProto ? objectsOf(mapUnpackr.unpack(bytes)) : unpackr.unpack(bytes);
+    return hasProto ? mapsToObjects(mapUnpackr.unpack(bytes)) : unpackr.unpack(bytes);
   } catch (cause) {
     throw new KvorumError("corrupt", "Cannot decode message: not MessagePack", { cause });
   }
 }
 
-function objectsOf(value: unknown): unknown {
-  if (value instanceof Map) return Object.fromEntries([...value].map(([name, member]: [string, unknown]) => [name, objectsOf(member)]));
-  return Array.isArray(value) ? value.map(objectsOf) : value;
+function mapsToObjects(value: unknown): unknown {
+  if (value instanceof Map) return Object.fromEntries([...value].map(([name, member]: [string, unknown]) => [name, mapsToObjects(member)]));
+  return Array.isArray(value) ? value.map(mapsToObjects) : value;
 }

@@ -1,30 +1,33 @@
-/** A place in the network from which round trips are estimated. Vivaldi (SIGCOMM 2004) with height and adjustment, as Serf has it. */
+/**
+ * A network coordinate for estimating round-trip times. Uses Vivaldi (SIGCOMM 2004) with height and
+ * adjustment terms, as in Serf.
+ */
 export interface Coordinate {
   readonly vec: readonly number[];
   readonly error: number;
-  /** Seconds. */
+  /** Distance correction in seconds. */
   readonly adjustment: number;
-  /** Seconds. */
+  /** Access link latency in seconds. */
   readonly height: number;
 }
 
-/** Every coordinate has so many. */
+/** Length of every coordinate's vector. */
 export const COORDINATE_DIMENSIONS = 8;
 const NANOS = 1e9;
 
-/** The estimated round trip between two coordinates in seconds, in whole nanoseconds. Serf, network coordinates. */
+/** Returns the estimated round-trip time in seconds, truncated to whole nanoseconds as in Serf. */
 export function distanceSeconds(a: Coordinate, b: Coordinate): number {
   const raw = rawDistanceSeconds(a, b);
   const adjusted = raw + a.adjustment + b.adjustment;
   return Math.trunc((adjusted > 0 ? adjusted : raw) * NANOS) / NANOS;
 }
 
-/** The same without adjustments, and not rounded. */
+/** Returns the distance in seconds without adjustments or rounding. */
 export function rawDistanceSeconds(a: Coordinate, b: Coordinate): number {
   return Math.sqrt(a.vec.reduce((sum, each, at) => sum + (each - (b.vec[at] ?? 0)) ** 2, 0)) + a.height + b.height;
 }
 
-/** Whether it has the right number of dimensions and every part is a finite number. */
+/** Reports whether a coordinate has the right number of dimensions and only finite components. */
 export function isUsableCoordinate({ vec, error, adjustment, height }: Coordinate): boolean {
   return vec.length === COORDINATE_DIMENSIONS && [...vec, error, adjustment, height].every(Number.isFinite);
 }

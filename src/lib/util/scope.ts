@@ -1,11 +1,12 @@
-import { passBugs } from "./assert.ts";
-import { inBackground } from "./background.ts";
-import { messageOf } from "./errors.ts";
+import { crashOnBug } from "./assert.ts";
+import { runInBackground } from "./background.ts";
+import { getErrorMessage } from "./errors.ts";
 
 /**
- * The owner of what was started. Closing aborts `signal`, then releases in reverse order, all of it even when one throws.
+ * Owns resources and background tasks. Closing aborts `signal` and then releases everything in
+ * reverse order, even if a release throws.
  *
- * A failure in a spawned task closes nothing by itself; it is handed to `onFailure`, and whoever owns the scope decides. A fault in Kvorum itself stops
+ * A failed task does not close the scope; its error is passed to `onFailure`. A `BugError` stops
  * the process.
  */
 export class Scope implements AsyncDisposable {
@@ -18,7 +19,10 @@ export class Scope implements AsyncDisposable {
     this.#onFailure = onFailure;
   }
 
-  /** Aborted as soon as the scope begins to close. For the life of a part, not for one request among thousands. */
+  /**
+   * Aborts when the scope starts closing. Intended for component lifetimes, not for per-request
+   * listeners.
+   */
   get signal(): AbortSignal {
     return this.#controller.signal;
   }
@@ -27,7 +31,7 @@ export class Scope implements AsyncDisposable {
     return this.#closing !== undefined;
   }
 
-  /** Takes ownership; gives the value back. */
+  /** Takes ownership of a resource and returns it. */
   use<T extends Disposable | AsyncDisposable>(value: T): T {
     this.defer(async () => {
       if (Symbol.asyncDispose in value) await value[Symbol.asyncDispose]();
@@ -36,16 +40,16 @@ export class Scope implements AsyncDisposable {
     return value;
   }
 
-  /** Has `release` called when the scope closes; at once when it is closed already. */
+  /** Calls `release` when the scope closes, or immediately if it is already closed. */
   defer(release: () => void | PromiseLike<void>): void {
-    if (this.#closing !== undefined) inBackground(Promise.resolve(release()), (error) => this.#failed("late release", error));
+    if (this.#closing !== undefined) runInBackground(Promise.resolve(release()), (error) => this.#failed("late release", error));
     else this.#releases.push(release);
   }
 
-  /** Runs a background task that ends when `signal` is aborted. Closing waits for it. */
+  /** Runs a background task, which must exit when `signal` aborts. Closing waits for it. */
   spawn(name: string, task: (signal: AbortSignal) => Promise<void>): void {
     const running = task(this.signal).catch((error: unknown) => {
-      passBugs(error);
+      crashOnBug(error);
       if (!this.closed) this.#failed(name, error);
     });
     this.defer(() => running);
@@ -63,11 +67,11 @@ export class Scope implements AsyncDisposable {
       try {
         await release();
       } catch (error) {
-        passBugs(error);
+        crashOnBug(error);
         errors.push(error);
       }
     }
-    if (errors.length > 0) throw new AggregateError(errors, `Cannot close cleanly: ${errors.map(messageOf).join("; ")}`);
+    if (errors.length > 0) throw new AggregateError(errors, `Cannot close cleanly: ${errors.map(getErrorMessage).join("; ")}`);
   }
 
   #failed(name: string, error: unknown): void {

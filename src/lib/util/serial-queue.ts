@@ -1,24 +1,27 @@
 import { KvorumError } from "./errors.ts";
 
-/** Runs tasks one after the other, in the order they came. */
+/** Runs tasks one at a time in FIFO order. */
 export class SerialQueue {
   #last: Promise<unknown> = Promise.resolve();
   #waiting = 0;
-  readonly #most: number;
+  readonly #capacity: number;
 
-  /** `most`: tasks that may wait, the running one included. */
-  constructor(most: number) {
-    this.#most = most;
+  /** `capacity` is the maximum number of queued tasks, including the running one. */
+  constructor(capacity: number) {
+    this.#capacity = capacity;
   }
 
-  /** Rejects as the task does, and with `too-many-requests` when too many wait already. */
+  /**
+   * Queues a task and returns its result. Rejects with `too-many-requests` if the queue is full.
+   */
   async run<T>(task: () => Promise<T>): Promise<T> {
-    if (this.#waiting >= this.#most) throw new KvorumError("too-many-requests", "Too many requests are waiting");
+    if (this.#waiting >= this.#capacity) throw new KvorumError("too-many-requests", "Too many requests are waiting");
     this.#waiting++;
-    const turn = this.#last.then(task);
-    this.#last = turn.catch(() => undefined); // whoever asked hears of it; the next one goes on
+    const result = this.#last.then(task);
+    // The caller receives the error, and the next task still runs.
+    this.#last = result.catch(() => undefined);
     try {
-      return await turn;
+      return await result;
     } finally {
       this.#waiting--;
     }

@@ -1,8 +1,9 @@
 type Members = Record<string, unknown>;
 
 /**
- * Makes freshly decoded data share what it has in common with similar data, so that equal parts are in memory once. Changes `fresh` in place, and gives `similar`
- * when all of it is equal. The result encodes as `fresh` did: the order of members counts.
+ * Deduplicates memory by replacing parts of `fresh` with the equal parts of `similar`. Modifies
+ * `fresh` in place, and returns `similar` if the two are fully equal. Key order is significant, so
+ * the result encodes exactly as `fresh` did.
  */
 export function shareEqual<T>(fresh: T, similar: unknown): T {
   if (Object.is(fresh, similar)) return similar as T;

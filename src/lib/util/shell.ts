@@ -1,7 +1,10 @@
-/** Shells of accounts that nobody logs in to. systemd, su and others put them into `SHELL` all the same. */
-const NO_SHELLS = /(^|\/)(nologin|false|true|sync|git-shell)$/;
+/** Login shells of non-interactive accounts. systemd, su and others still put them in `SHELL`. */
+const NON_INTERACTIVE_SHELLS = /(^|\/)(nologin|false|true|sync|git-shell)$/;
 
-/** What runs a line of shell script: `$SHELL` as in Consul where it is a shell, else `/bin/sh`. */
-export function shellOf({ SHELL: shell = "" }: Readonly<Record<string, string | undefined>>): string {
-  return shell === "" || NO_SHELLS.test(shell) ? "/bin/sh" : shell;
+/**
+ * Returns the shell for running scripts: `$SHELL` as in Consul if it is a real shell, and `/bin/sh`
+ * otherwise.
+ */
+export function selectShell({ SHELL: shell = "" }: Readonly<Record<string, string | undefined>>): string {
+  return shell === "" || NON_INTERACTIVE_SHELLS.test(shell) ? "/bin/sh" : shell;
 }

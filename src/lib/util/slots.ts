@@ -1,34 +1,39 @@
 interface SlotsOptions {
-  /** How many owners may work at once. */
+  /** Maximum number of concurrent jobs. */
   readonly count: number;
-  /** Work that takes longer is waiting for something rather than using the machine, and no longer counts. */
+  /**
+   * A job that runs longer than this is assumed to be blocked rather than busy, and releases its
+   * slot.
+   */
   readonly patienceMs: number;
   readonly clock: { after(ms: number, run: () => void): Disposable };
 }
 
-/** Runs the work of one owner. */
+/** Runs the jobs of one client of the limiter. */
 export type SlotOwner = <T>(work: () => Promise<T>) => Promise<T>;
 
 /**
- * Limits how much work goes on at once; further work waits its turn. Work that hangs delays nobody else: it gives its slot back after
- * `patienceMs`, and an owner whose last work took that long starts the next without a slot.
+ * A concurrency limiter that queues excess jobs. A hung job does not block others: it releases its
+ * slot after `patienceMs`, and its owner's next job runs without a slot.
  */
 export class Slots {
-  readonly #with: SlotsOptions;
+  readonly #options: SlotsOptions;
   #free: number;
   readonly #waiting: (() => void)[] = [];
 
   constructor(options: SlotsOptions) {
-    this.#with = options;
+    this.#options = options;
     this.#free = options.count;
   }
 
-  /** Makes an owner. A failure of its work is the caller's, and gives the slot back as well. */
+  /**
+   * Creates an owner. If a job fails, its slot is released and the error propagates to the caller.
+   */
   owner(): SlotOwner {
     let slow = false;
     return async (work) => {
-      const slot = slow ? undefined : await this.#take();
-      const late = this.#with.clock.after(this.#with.patienceMs, () => {
+      const slot = slow ? undefined : await this.#acquire();
+      const timer = this.#options.clock.after(this.#options.patienceMs, () => {
         slow = true;
         slot?.[Symbol.dispose]();
       });
@@ -36,25 +41,25 @@ export class Slots {
       try {
         return await work();
       } finally {
-        late[Symbol.dispose]();
+        timer[Symbol.dispose]();
         slot?.[Symbol.dispose]();
       }
     };
   }
 
-  async #take(): Promise<Disposable> {
+  async #acquire(): Promise<Disposable> {
     if (this.#free > 0) this.#free--;
     else await new Promise<void>((resolve) => this.#waiting.push(resolve));
     let held = true;
     return {
       [Symbol.dispose]: () => {
-        if (held) this.#giveBack();
+        if (held) this.#release();
         held = false;
       },
     };
   }
 
-  #giveBack(): void {
+  #release(): void {
     const next = this.#waiting.shift();
     if (next === undefined) this.#free++;
     else next();

@@ -1,10 +1,10 @@
-import { ipBytes, ipNumber, ipOfNumber } from "./ip.ts";
+import { parseIpBytes, ipToBigInt, formatIpNumber } from "./ip.ts";
 
 /** An IP range in CIDR form. */
 export interface Subnet {
   readonly version: 4 | 6;
   readonly first: bigint;
-  /** Length of the prefix. */
+  /** Prefix length. */
   readonly bits: number;
 }
 
@@ -15,11 +15,11 @@ const IPV4_MAPPED_PREFIX = 0xffffn << 32n;
 export function parseSubnet(text: string): Subnet | undefined {
   const [ip = "", length, more] = text.trim().split("/");
   const version = ip.includes(":") ? 6 : 4;
-  const bytes = ipBytes(ip);
+  const bytes = parseIpBytes(ip);
   const bits = length === undefined ? BITS[version] : Number(length);
   if (bytes === undefined || more !== undefined || length === "" || !Number.isInteger(bits) || bits < 0 || bits > BITS[version]) return undefined;
-  const free = BigInt(BITS[version] - bits);
-  return { version, first: (ipNumber(bytes) >> free) << free, bits };
+  const hostBits = BigInt(BITS[version] - bits);
+  return { version, first: (ipToBigInt(bytes) >> hostBits) << hostBits, bits };
 }
 
 /** Parses strict CIDR notation: requires a prefix length, and rejects spaces and leading zeros. */
@@ -37,7 +37,7 @@ export function parseCidrs(texts: readonly string[]): readonly Subnet[] {
 /** Reports whether `address` is an IP address in `subnet` and of the same IP version. */
 export function containsAddress(subnet: Subnet | undefined, address: string): boolean {
   const host = parseHost(address);
-  return subnet !== undefined && host !== undefined && contains(subnet, host);
+  return subnet !== undefined && host !== undefined && containsSubnet(subnet, host);
 }
 
 /**
@@ -50,7 +50,7 @@ export function matchesAnySubnet(subnets: readonly Subnet[], address: string): b
   const forms = [host];
   if (host.version === 4) forms.push({ version: 6, first: IPV4_MAPPED_PREFIX + host.first, bits: 128 });
   else if (host.first >> 32n === IPV4_MAPPED_PREFIX >> 32n) forms.push({ version: 4, first: host.first - IPV4_MAPPED_PREFIX, bits: 32 });
-  return subnets.some((subnet) => forms.some((form) => contains(subnet, form)));
+  return subnets.some((subnet) => forms.some((form) => containsSubnet(subnet, form)));
 }
 
 function parseHost(address: string): Subnet | undefined {
@@ -65,24 +65,24 @@ function normalizeAddress(address: string): string | undefined {
 }
 
 /** Returns the number of addresses in a subnet. */
-export function sizeOf({ version, bits }: Subnet): bigint {
+export function getSubnetSize({ version, bits }: Subnet): bigint {
   return 1n << BigInt(BITS[version] - bits);
 }
 
-export function contains(whole: Subnet, part: Subnet): boolean {
-  return whole.version === part.version && part.bits >= whole.bits && part.first >= whole.first && part.first < whole.first + sizeOf(whole);
+export function containsSubnet(outer: Subnet, inner: Subnet): boolean {
+  return outer.version === inner.version && inner.bits >= outer.bits && inner.first >= outer.first && inner.first < outer.first + getSubnetSize(outer);
 }
 
-export function overlap(a: Subnet, b: Subnet): boolean {
-  return contains(a, b) || contains(b, a);
+export function subnetsOverlap(a: Subnet, b: Subnet): boolean {
+  return containsSubnet(a, b) || containsSubnet(b, a);
 }
 
 /** Formats a subnet in CIDR notation. */
-export function subnetText(subnet: Subnet): string {
-  return `${addressText(subnet, 0n)}/${subnet.bits}`;
+export function formatSubnet(subnet: Subnet): string {
+  return `${formatSubnetAddress(subnet, 0n)}/${subnet.bits}`;
 }
 
 /** Formats the address at an offset in the subnet, without a prefix length. */
-export function addressText({ version, first }: Subnet, at: bigint): string {
-  return ipOfNumber(first + at, version);
+export function formatSubnetAddress({ version, first }: Subnet, at: bigint): string {
+  return formatIpNumber(first + at, version);
 }

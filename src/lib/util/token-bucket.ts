@@ -1,15 +1,15 @@
-/** Milliseconds that only grow. */
+/** A monotonic clock in milliseconds. */
 interface Clock {
   now(): number;
 }
 
-/** How much may be had of something: so much a second on average (infinite: no limit), and so much at once. */
+/** A rate limit: the average tokens per second (`Infinity` for unlimited) and the burst size. */
 export interface Rate {
   readonly perSecond: number;
   readonly burst: number;
 }
 
-/** A bucket of tokens that fills up at a steady rate. */
+/** A token bucket rate limiter. */
 export class TokenBucket {
   readonly #clock: Clock;
   #rate: Rate;
@@ -23,46 +23,46 @@ export class TokenBucket {
     this.#filledAt = clock.now();
   }
 
-  /** Another rate from now on; what was saved up stays, as far as it has room. */
-  change(rate: Rate): void {
-    this.#fill();
+  /** Changes the rate. Accumulated tokens are kept, up to the new burst size. */
+  setRate(rate: Rate): void {
+    this.#refill();
     this.#rate = rate;
     this.#tokens = Math.min(this.#tokens, rate.burst);
   }
 
-  /** Takes one token; false when there is none. */
+  /** Takes one token. Returns false if none is available. */
   take(): boolean {
     if (this.#rate.perSecond === Number.POSITIVE_INFINITY) return true;
-    this.#fill();
+    this.#refill();
     if (this.#tokens < 1) return false;
     this.#tokens -= 1;
     return true;
   }
 
-  /** Puts one back that was not needed. */
-  giveBack(): void {
+  /** Returns an unused token to the bucket. */
+  refund(): void {
     this.#tokens = Math.min(this.#rate.burst, this.#tokens + 1);
   }
 
-  /** Takes what has been used already; there may be less than nothing afterwards. */
+  /** Deducts tokens that were already consumed. The balance can become negative. */
   spend(tokens: number): void {
-    this.#fill();
+    this.#refill();
     this.#tokens -= tokens;
   }
 
-  /** Milliseconds until there is a token again; 0: there is one. */
+  /** Milliseconds until a token is available, or 0 if one is available now. */
   get waitMs(): number {
-    this.#fill();
+    this.#refill();
     return this.#tokens >= 1 ? 0 : Math.ceil(((1 - this.#tokens) / this.#rate.perSecond) * 1000);
   }
 
-  /** Whether nothing has been taken of late. */
+  /** Whether the bucket has refilled completely. */
   get isFull(): boolean {
-    this.#fill();
+    this.#refill();
     return this.#tokens >= this.#rate.burst;
   }
 
-  #fill(): void {
+  #refill(): void {
     const now = this.#clock.now();
     const { perSecond, burst } = this.#rate;
     if (perSecond !== Number.POSITIVE_INFINITY) this.#tokens = Math.min(burst, this.#tokens + ((now - this.#filledAt) / 1000) * perSecond);

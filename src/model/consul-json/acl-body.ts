@@ -58,58 +58,61 @@ const loginBody = struct("structs.ACLLoginParams", { AuthMethod: text, BearerTok
 /** Go's zero time. */
 const NEVER = "0001-01-01T00:00:00Z";
 
-/** Bodies of `/v1/acl/*`. What they must have is said by whoever stores them. All throw `JsonDecodeError`. */
-export function decodeToken(body: JsonValue, timeOf: (text: string) => number | undefined): AclTokenInput {
-  const said = decodeJson(tokenBody, body);
-  const { ExpirationTime: time } = said;
-  const expiresAt = time === "" || time === NEVER ? undefined : timeOf(time);
+/**
+ * Decodes a token request body. Like the other `/v1/acl/*` decoders below, it throws
+ * `JsonDecodeError` and leaves required-field validation to the server.
+ */
+export function decodeToken(body: JsonValue, parseTime: (text: string) => number | undefined): AclTokenInput {
+  const decoded = decodeJson(tokenBody, body);
+  const { ExpirationTime: time } = decoded;
+  const expiresAt = time === "" || time === NEVER ? undefined : parseTime(time);
   if (time !== "" && time !== NEVER && expiresAt === undefined) {
     throw new JsonDecodeError(`parsing time "${JSON.stringify(time)}" as ""2006-01-02T15:04:05Z07:00"": cannot parse "${time}" as "2006"`);
   }
   return {
-    accessorId: said.AccessorID,
-    secretId: said.SecretID,
-    description: said.Description,
-    ...grantsOf(said),
-    roles: linksOf(said.Roles),
-    local: said.Local,
+    accessorId: decoded.AccessorID,
+    secretId: decoded.SecretID,
+    description: decoded.Description,
+    ...toGrants(decoded),
+    roles: toLinks(decoded.Roles),
+    local: decoded.Local,
     expiresAt,
-    expirationTtlNs: Number(said.ExpirationTTL),
+    expirationTtlNs: Number(decoded.ExpirationTTL),
   };
 }
 
 export function decodePolicy(body: JsonValue): Unstored<AclPolicyRow> {
-  const said = decodeJson(policyBody, body);
-  return { id: said.ID, name: said.Name, description: said.Description, rules: said.Rules, datacenters: said.Datacenters ?? [] };
+  const decoded = decodeJson(policyBody, body);
+  return { id: decoded.ID, name: decoded.Name, description: decoded.Description, rules: decoded.Rules, datacenters: decoded.Datacenters ?? [] };
 }
 
 export function decodeRole(body: JsonValue): AclRoleInput {
-  const said = decodeJson(roleBody, body);
-  return { id: said.ID, name: said.Name, description: said.Description, ...grantsOf(said) };
+  const decoded = decodeJson(roleBody, body);
+  return { id: decoded.ID, name: decoded.Name, description: decoded.Description, ...toGrants(decoded) };
 }
 
 export function decodeAuthMethod(body: JsonValue): Unstored<AclAuthMethodRow> {
-  const said = decodeJson(methodBody, body);
+  const decoded = decodeJson(methodBody, body);
   return {
-    id: said.Name,
-    type: said.Type,
-    displayName: said.DisplayName,
-    description: said.Description,
-    maxTokenTtlNs: Number(said.MaxTokenTTL),
-    tokenLocality: said.TokenLocality,
-    config: said.Config ?? {},
+    id: decoded.Name,
+    type: decoded.Type,
+    displayName: decoded.DisplayName,
+    description: decoded.Description,
+    maxTokenTtlNs: Number(decoded.MaxTokenTTL),
+    tokenLocality: decoded.TokenLocality,
+    config: decoded.Config ?? {},
   };
 }
 
 export function decodeBindingRule(body: JsonValue): BindingRuleInput {
-  const said = decodeJson(ruleBody, body);
+  const decoded = decodeJson(ruleBody, body);
   return {
-    id: said.ID,
-    description: said.Description,
-    authMethod: said.AuthMethod,
-    selector: said.Selector,
-    bindType: said.BindType,
-    bindName: said.BindName,
+    id: decoded.ID,
+    description: decoded.Description,
+    authMethod: decoded.AuthMethod,
+    selector: decoded.Selector,
+    bindType: decoded.BindType,
+    bindName: decoded.BindName,
   };
 }
 
@@ -119,18 +122,18 @@ export function decodeLegacyToken(body: JsonValue): LegacyTokenInput {
 }
 
 export function decodeLogin(body: JsonValue): { readonly authMethod: string; readonly bearerToken: string; readonly meta: Readonly<Record<string, string>> } {
-  const said = decodeJson(loginBody, body);
-  return { authMethod: said.AuthMethod, bearerToken: said.BearerToken, meta: said.Meta ?? {} };
+  const decoded = decodeJson(loginBody, body);
+  return { authMethod: decoded.AuthMethod, bearerToken: decoded.BearerToken, meta: decoded.Meta ?? {} };
 }
 
 type Links = Decoded<typeof granted.Policies>;
-const linksOf = (links: Links): GrantsInput["policies"] => (links ?? []).map(({ ID: id, Name: name }) => ({ id, name }));
+const toLinks = (links: Links): GrantsInput["policies"] => (links ?? []).map(({ ID: id, Name: name }) => ({ id, name }));
 
-function grantsOf(said: { readonly Policies: Links } & { readonly [K in "ServiceIdentities" | "NodeIdentities"]: Decoded<(typeof granted)[K]> }): GrantsInput {
+function toGrants(decoded: { readonly Policies: Links } & { readonly [K in "ServiceIdentities" | "NodeIdentities"]: Decoded<(typeof granted)[K]> }): GrantsInput {
   return {
-    policies: linksOf(said.Policies),
-    serviceIdentities: (said.ServiceIdentities ?? []).map(({ ServiceName: serviceName, Datacenters }) => ({ serviceName, datacenters: Datacenters ?? [] })),
-    nodeIdentities: (said.NodeIdentities ?? []).map(({ NodeName: nodeName, Datacenter: datacenter }) => ({ nodeName, datacenter })),
+    policies: toLinks(decoded.Policies),
+    serviceIdentities: (decoded.ServiceIdentities ?? []).map(({ ServiceName: serviceName, Datacenters }) => ({ serviceName, datacenters: Datacenters ?? [] })),
+    nodeIdentities: (decoded.NodeIdentities ?? []).map(({ NodeName: nodeName, Datacenter: datacenter }) => ({ nodeName, datacenter })),
   };
 }
 
@@ -142,7 +145,7 @@ export function decodeAuthorizations(body: JsonValue): readonly { readonly resou
 
 const ownToken = struct("api.AgentToken", { Token: text });
 
-/** One of an agent's own tokens, set while it runs. */
-export function decodeOwnToken(body: JsonValue): string {
+/** Decodes a request that sets one of the agent's own tokens at runtime. */
+export function decodeAgentToken(body: JsonValue): string {
   return decodeJson(ownToken, body).Token;
 }

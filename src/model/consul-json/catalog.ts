@@ -1,43 +1,57 @@
 import { quoteJson } from "../../lib/util/json.ts";
 import type { CatalogNode, CheckedInstance, ServiceInstance, ServiceWithNode } from "../catalog.ts";
 import { writeChecks } from "./check.ts";
-import { once } from "./once.ts";
+import { memoizeEncoder } from "./memoize.ts";
 import { writeConnect, writeProxy } from "./proxy.ts";
-import { writeList, writeMap, writeTextMap, writeTexts } from "./write.ts";
+import { writeList, writeMap, writeStringMap, writeStringList } from "./write.ts";
 
-/** What Consul prints for tags that were never given: a list in the catalog's answers, `null` in a transaction's. */
+/**
+ * How Consul encodes unset tags: an empty list in catalog responses, and `null` in transaction
+ * responses.
+ */
 export type NilTags = "[]" | "null";
 
 export function writeNode(node: CatalogNode): string {
-  return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"Datacenter":${quoteJson(node.datacenter)},"TaggedAddresses":${writeTextMap(node.taggedAddresses)},"Meta":${writeTextMap(node.meta)},"CreateIndex":${node.createIndex},"ModifyIndex":${node.modifyIndex}}`;
+  return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"Datacenter":${quoteJson(node.datacenter)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"Meta":${writeStringMap(node.meta)},"CreateIndex":${node.createIndex},"ModifyIndex":${node.modifyIndex}}`;
 }
 
-export const writeNodes = once((nodes: readonly CatalogNode[]): string => writeList(nodes, writeNode));
+export const writeNodes = memoizeEncoder((nodes: readonly CatalogNode[]): string => writeList(nodes, writeNode));
 
-/** A service as it stands beside its node: in `catalog/node`, `health/service` and transactions. */
+/**
+ * Encodes a service without its node's fields, for `catalog/node`, `health/service` and
+ * transactions.
+ */
 export function writeService(service: ServiceInstance, nilTags: NilTags = "[]"): string {
   const kind = service.kind === "" ? "" : `"Kind":${quoteJson(service.kind)},`;
   const tagged = hasMembers(service.taggedAddresses) ? `"TaggedAddresses":${writeAddresses(service)},` : "";
-  return `{${kind}"ID":${quoteJson(service.id)},"Service":${quoteJson(service.service)},"Tags":${service.tags === undefined ? nilTags : writeTexts(service.tags)},"Address":${quoteJson(service.address)},${tagged}"Meta":${writeTextMap(service.meta)},"Port":${service.port}${socketOf(service, "SocketPath")},"Weights":${writeWeights(service)},"EnableTagOverride":${service.enableTagOverride},"Proxy":${writeProxy(service.proxy)},"Connect":${writeConnect(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
+  return `{${kind}"ID":${quoteJson(service.id)},"Service":${quoteJson(service.service)},"Tags":${service.tags === undefined ? nilTags : writeStringList(service.tags)},"Address":${quoteJson(service.address)},${tagged}"Meta":${writeStringMap(service.meta)},"Port":${service.port}${writeSocketPath(service, "SocketPath")},"Weights":${writeWeights(service)},"EnableTagOverride":${service.enableTagOverride},"Proxy":${writeProxy(service.proxy)},"Connect":${writeConnect(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
 }
 
-/** A service with its node's fields in one object: `catalog/service` and `catalog/connect`. */
+/**
+ * Encodes a service and its node as one flat object, for `catalog/service` and `catalog/connect`.
+ */
 export function writeServiceNode(instance: ServiceWithNode): string {
   const { node, service } = instance;
   const tagged = hasMembers(service.taggedAddresses) ? `"ServiceTaggedAddresses":${writeAddresses(service)},` : "";
-  return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"Datacenter":${quoteJson(node.datacenter)},"TaggedAddresses":${writeTextMap(node.taggedAddresses)},"NodeMeta":${writeTextMap(node.meta)},"ServiceKind":${quoteJson(service.kind)},"ServiceID":${quoteJson(service.id)},"ServiceName":${quoteJson(service.service)},"ServiceTags":${writeTexts(service.tags ?? [])},"ServiceAddress":${quoteJson(service.address)},${tagged}"ServiceWeights":${writeWeights(service)},"ServiceMeta":${writeTextMap(service.meta ?? {})},"ServicePort":${service.port}${socketOf(service, "ServiceSocketPath")},"ServiceEnableTagOverride":${service.enableTagOverride},"ServiceProxy":${writeProxy(service.proxy)},"ServiceConnect":${writeConnect(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
+  return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"Datacenter":${quoteJson(node.datacenter)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"NodeMeta":${writeStringMap(node.meta)},"ServiceKind":${quoteJson(service.kind)},"ServiceID":${quoteJson(service.id)},"ServiceName":${quoteJson(service.service)},"ServiceTags":${writeStringList(service.tags ?? [])},"ServiceAddress":${quoteJson(service.address)},${tagged}"ServiceWeights":${writeWeights(service)},"ServiceMeta":${writeStringMap(service.meta ?? {})},"ServicePort":${service.port}${writeSocketPath(service, "ServiceSocketPath")},"ServiceEnableTagOverride":${service.enableTagOverride},"ServiceProxy":${writeProxy(service.proxy)},"ServiceConnect":${writeConnect(service.connect)},"CreateIndex":${service.createIndex},"ModifyIndex":${service.modifyIndex}}`;
 }
 
-export const writeServiceNodes = once((instances: readonly ServiceWithNode[]): string => writeList(instances, writeServiceNode));
+export const writeServiceNodes = memoizeEncoder((instances: readonly ServiceWithNode[]): string => writeList(instances, writeServiceNode));
 
-/** `catalog/node`: services by their id; `null` for a node that is not there. */
+/**
+ * Encodes the `catalog/node` response, with services keyed by ID, or `null` if the node does not
+ * exist.
+ */
 export function writeNodeServices(found: { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined): string {
   if (found === undefined) return "null";
   const byId = Object.fromEntries(found.services.map((service) => [service.id, service]));
   return `{"Node":${writeNode(found.node)},"Services":${writeMap(byId, (service) => writeService(service))}}`;
 }
 
-/** `catalog/node-services`: services as a list; none at all are `null`, none that a filter leaves are an empty one. */
+/**
+ * Encodes the `catalog/node-services` response. `Services` is `null` if the node has none, or an
+ * empty list if a filter excluded them all.
+ */
 export function writeNodeServiceList(
   found: { readonly node: CatalogNode; readonly services: readonly ServiceInstance[] } | undefined,
   filtered: boolean,
@@ -47,16 +61,16 @@ export function writeNodeServiceList(
   return `{"Node":${writeNode(found.node)},"Services":${services}}`;
 }
 
-/** `catalog/services`: names and all their tags. */
-export const writeServiceTags = once((services: Readonly<Record<string, readonly string[]>>): string => writeMap(services, writeTexts));
+/** Encodes the `catalog/services` response, which maps service names to their tags. */
+export const writeServiceTags = memoizeEncoder((services: Readonly<Record<string, readonly string[]>>): string => writeMap(services, writeStringList));
 
-/** `health/service`: instances with the checks of the service and of its node. */
-export const writeCheckedInstances = once((instances: readonly CheckedInstance[]): string =>
+/** Encodes the `health/service` response: instances with their service and node checks. */
+export const writeCheckedInstances = memoizeEncoder((instances: readonly CheckedInstance[]): string =>
   writeList(instances, (one) => `{"Node":${writeNode(one.node)},"Service":${writeService(one.service)},"Checks":${writeChecks(one.checks)}}`),
 );
 
-/** Only where there is one: Consul 1.8.7 has no such field. */
-function socketOf({ socketPath }: ServiceInstance, name: string): string {
+/** Encodes the socket path only if it is set, because Consul 1.8.7 has no such field. */
+function writeSocketPath({ socketPath }: ServiceInstance, name: string): string {
   return socketPath === undefined ? "" : `,"${name}":${quoteJson(socketPath)}`;
 }
 

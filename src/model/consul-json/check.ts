@@ -1,12 +1,15 @@
 import { type JsonObject, quoteJson, writeJson } from "../../lib/util/json.ts";
 import type { Check } from "../catalog.ts";
 import { anything, type Decoded, duration, durationText, type Field, flag, int, list, map, struct, text } from "./go-struct.ts";
-import { once } from "./once.ts";
-import { writeList, writeTexts } from "./write.ts";
+import { memoizeEncoder } from "./memoize.ts";
+import { writeList, writeStringList } from "./write.ts";
 
-/** A check as Consul 1.8.7 prints it; tags that are not there are a list here and `null` in a transaction's answer. */
+/**
+ * Encodes a check as Consul 1.8.7 does. Unset tags are an empty list by default, and `null` in
+ * transaction responses.
+ */
 export function writeCheck(check: Check, nilTags: "[]" | "null" = "[]"): string {
-  const tags = check.serviceTags.length === 0 ? nilTags : writeTexts(check.serviceTags);
+  const tags = check.serviceTags.length === 0 ? nilTags : writeStringList(check.serviceTags);
   return `{"Node":${quoteJson(check.node)},"CheckID":${quoteJson(check.checkId)},"Name":${quoteJson(check.name)},"Status":${quoteJson(check.status)},"Notes":${quoteJson(check.notes)},"Output":${quoteJson(check.output)},"ServiceID":${quoteJson(check.serviceId)},"ServiceName":${quoteJson(check.serviceName)},"ServiceTags":${tags},"Type":${quoteJson(check.type)},"Definition":${writeDefinition(check.definition)},"CreateIndex":${check.createIndex},"ModifyIndex":${check.modifyIndex}}`;
 }
 
@@ -14,10 +17,10 @@ export function writeChecks(checks: readonly Check[]): string {
   return writeList(checks, (check) => writeCheck(check));
 }
 
-/** The same as an answer of its own, which many may get. */
-export const writeCheckList = once(writeChecks);
+/** Memoized `writeChecks`, for responses that are sent to many clients. */
+export const writeCheckList = memoizeEncoder(writeChecks);
 
-/** `Check.definition` is what `readDefinition` made, or nothing. */
+/** Encodes `Check.definition`, which is either the output of the `definition` decoder or absent. */
 function writeDefinition(definition: unknown): string {
   return typeof definition === "object" && definition !== null ? writeJson(definition as JsonObject) : "{}";
 }
@@ -43,7 +46,8 @@ const definitionBody = struct(
     AliasNode: text,
     AliasService: text,
     TTL: duration,
-    // the API client's own names for the first three, which win where they are given (only transactions have them)
+    // The Go API client's names for the three durations. They take precedence if set, and appear
+    // only in transactions.
     IntervalDuration: duration,
     TimeoutDuration: duration,
     DeregisterCriticalServiceAfterDuration: duration,
@@ -52,19 +56,22 @@ const definitionBody = struct(
 );
 type DefinitionBody = Decoded<typeof definitionBody>;
 
-/** `Definition` of a check: what is set, in the order and form in which Consul prints it; `undefined` when nothing is. Unknown fields pass. */
+/**
+ * Decodes a check's `Definition` into its non-empty fields, in Consul's order and format, or
+ * `undefined` if all are empty. Unknown fields are ignored.
+ */
 export const definition: Field<JsonObject | undefined> = {
   zero: undefined,
-  read: (value, place) => (value === null ? undefined : shownDefinition(definitionBody.read(value, place))),
+  read: (value, location) => (value === null ? undefined : normalizeDefinition(definitionBody.read(value, location))),
 };
 
-/** The same for transactions, which know only the settings of HTTP and TCP checks. */
+/** Like `definition`, but for transactions, which support only HTTP and TCP check settings. */
 export const txnDefinition: Field<JsonObject | undefined> = {
   zero: undefined,
-  read(value, place) {
+  read(value, location) {
     if (value === null) return undefined;
-    const { HTTP, TLSSkipVerify, Header, Method, Body, TCP, ...rest } = definitionBody.read(value, place);
-    return shownDefinition({
+    const { HTTP, TLSSkipVerify, Header, Method, Body, TCP, ...rest } = definitionBody.read(value, location);
+    return normalizeDefinition({
       ...definitionBody.zero,
       Interval: rest.IntervalDuration || rest.Interval,
       Timeout: rest.TimeoutDuration || rest.Timeout,
@@ -79,34 +86,37 @@ export const txnDefinition: Field<JsonObject | undefined> = {
   },
 };
 
-function shownDefinition(said: DefinitionBody): JsonObject | undefined {
+function normalizeDefinition(decoded: DefinitionBody): JsonObject | undefined {
   const time = (value: bigint): string | undefined => (value === 0n ? undefined : durationText(value));
-  const shown: JsonObject = {
-    Interval: time(said.Interval),
-    OutputMaxSize: said.OutputMaxSize === 0 ? undefined : said.OutputMaxSize,
-    Timeout: time(said.Timeout),
-    DeregisterCriticalServiceAfter: time(said.DeregisterCriticalServiceAfter),
-    HTTP: said.HTTP || undefined,
-    TLSSkipVerify: said.TLSSkipVerify || undefined,
-    Header: said.Header === undefined ? undefined : anything.read(headerJson(said.Header), { struct: "", path: "" }),
-    Method: said.Method || undefined,
-    Body: said.Body || undefined,
-    TCP: said.TCP || undefined,
-    ScriptArgs: said.ScriptArgs === undefined || said.ScriptArgs.length === 0 ? undefined : said.ScriptArgs,
-    DockerContainerID: said.DockerContainerID || undefined,
-    Shell: said.Shell || undefined,
-    GRPC: said.GRPC || undefined,
-    GRPCUseTLS: said.GRPCUseTLS || undefined,
-    AliasNode: said.AliasNode || undefined,
-    AliasService: said.AliasService || undefined,
-    TTL: said.TTL === 0n ? undefined : Number(said.TTL),
+  const normalized: JsonObject = {
+    Interval: time(decoded.Interval),
+    OutputMaxSize: decoded.OutputMaxSize === 0 ? undefined : decoded.OutputMaxSize,
+    Timeout: time(decoded.Timeout),
+    DeregisterCriticalServiceAfter: time(decoded.DeregisterCriticalServiceAfter),
+    HTTP: decoded.HTTP || undefined,
+    TLSSkipVerify: decoded.TLSSkipVerify || undefined,
+    Header: decoded.Header === undefined ? undefined : anything.read(headerJson(decoded.Header), { struct: "", path: "" }),
+    Method: decoded.Method || undefined,
+    Body: decoded.Body || undefined,
+    TCP: decoded.TCP || undefined,
+    ScriptArgs: decoded.ScriptArgs === undefined || decoded.ScriptArgs.length === 0 ? undefined : decoded.ScriptArgs,
+    DockerContainerID: decoded.DockerContainerID || undefined,
+    Shell: decoded.Shell || undefined,
+    GRPC: decoded.GRPC || undefined,
+    GRPCUseTLS: decoded.GRPCUseTLS || undefined,
+    AliasNode: decoded.AliasNode || undefined,
+    AliasService: decoded.AliasService || undefined,
+    TTL: decoded.TTL === 0n ? undefined : Number(decoded.TTL),
   };
-  const set = Object.entries(shown).filter(([, value]) => value !== undefined);
+  const set = Object.entries(normalized).filter(([, value]) => value !== undefined);
   return set.length === 0 ? undefined : Object.fromEntries(set);
 }
 
-/** The type of a check that does not say it, by what its definition has; empty when it is none that could run. */
-export function checkTypeOf(definition: JsonObject | undefined): string {
+/**
+ * Infers a check's type from its definition. Returns an empty string if the definition is not
+ * runnable.
+ */
+export function inferCheckType(definition: JsonObject | undefined): string {
   const { Interval, GRPC, HTTP, TTL, TCP, AliasNode, AliasService, ScriptArgs, DockerContainerID } = definition ?? {};
   if (GRPC !== undefined && Interval !== undefined) return "grpc";
   if (HTTP !== undefined && Interval !== undefined) return "http";

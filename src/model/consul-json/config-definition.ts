@@ -1,54 +1,58 @@
 import { isJsonArray, isJsonObject, type JsonValue } from "../../lib/util/json.ts";
 
-/** Maps with keys of the user's own, which stay as they are. */
+/** Maps with user-defined keys, which must not be renamed. */
 const MAPS = new Set(["meta", "header", "config", "tagged_addresses"]);
 
 /**
- * A definition of the configuration as the API has it: `docker_container_id` is `DockerContainerID` there, and since the API's names are
- * matched in any case, the strokes are all that has to go. A check within a service calls its id `CheckID`.
+ * Converts a definition from configuration file format to API format, such as `docker_container_id`
+ * to `DockerContainerID`. API field names are case-insensitive, so removing underscores is enough.
+ * The ID of a check nested in a service becomes `CheckID`.
  */
-export function definitionJson(given: JsonValue, what: "service" | "check"): JsonValue {
-  if (!isJsonObject(given)) return given;
+export function toApiDefinition(raw: JsonValue, kind: "service" | "check"): JsonValue {
+  if (!isJsonObject(raw)) return raw;
   return Object.fromEntries(
-    Object.entries(given).map(([key, value]): [string, JsonValue] => {
+    Object.entries(raw).map(([key, value]): [string, JsonValue] => {
       const member = value ?? null;
-      if (what === "check" && key === "args") return ["ScriptArgs", member];
-      if (key === "tagged_addresses" || key === "meta" || key === "header") return [bare(key), member];
-      if (what === "service" && key === "check") return ["Check", within(member)];
-      if (what === "service" && key === "checks") return ["Checks", isJsonArray(member) ? member.map(within) : member];
-      if (what === "service" && key === "connect") return ["Connect", mesh(member)];
-      return [bare(key), deep(member)];
+      if (kind === "check" && key === "args") return ["ScriptArgs", member];
+      if (key === "tagged_addresses" || key === "meta" || key === "header") return [stripUnderscores(key), member];
+      if (kind === "service" && key === "check") return ["Check", convertNestedCheck(member)];
+      if (kind === "service" && key === "checks") return ["Checks", isJsonArray(member) ? member.map(convertNestedCheck) : member];
+      if (kind === "service" && key === "connect") return ["Connect", convertConnect(member)];
+      return [stripUnderscores(key), convertKeys(member)];
     }),
   );
 }
 
-/** A body that is a definition as files of the configuration have it, `{"service": {…}}`, as the API has it; any other body as it is. */
-export function withoutWrapper(body: JsonValue, what: "service" | "check"): JsonValue {
+/**
+ * Converts a body in configuration file format (`{"service": {…}}`) to API format. Returns any
+ * other body unchanged.
+ */
+export function unwrapConfigDefinition(body: JsonValue, kind: "service" | "check"): JsonValue {
   const [only, ...more] = isJsonObject(body) ? Object.entries(body) : [];
-  const inner = only?.[0].toLowerCase() === what && more.length === 0 ? only[1] : undefined;
-  return isJsonObject(inner) ? definitionJson(inner, what) : body;
+  const inner = only?.[0].toLowerCase() === kind && more.length === 0 ? only[1] : undefined;
+  return isJsonObject(inner) ? toApiDefinition(inner, kind) : body;
 }
 
-function within(check: JsonValue): JsonValue {
-  const whole = definitionJson(check, "check");
-  if (!isJsonObject(whole)) return whole;
-  // Neither has a meaning within a service.
-  const { id, serviceid: _service, token: _token, ...rest } = whole;
+function convertNestedCheck(check: JsonValue): JsonValue {
+  const converted = toApiDefinition(check, "check");
+  if (!isJsonObject(converted)) return converted;
+  // The service ID and token do not apply to a nested check.
+  const { id, serviceid: _service, token: _token, ...rest } = converted;
   return id === undefined ? rest : { ...rest, CheckID: id };
 }
 
-function mesh(connect: JsonValue): JsonValue {
+function convertConnect(connect: JsonValue): JsonValue {
   if (!isJsonObject(connect)) return connect;
   const { native, sidecar_service: sidecar } = connect;
-  return { Native: native ?? false, SidecarService: sidecar === undefined ? null : definitionJson(sidecar, "service") };
+  return { Native: native ?? false, SidecarService: sidecar === undefined ? null : toApiDefinition(sidecar, "service") };
 }
 
-function deep(value: JsonValue): JsonValue {
-  if (isJsonArray(value)) return value.map(deep);
+function convertKeys(value: JsonValue): JsonValue {
+  if (isJsonArray(value)) return value.map(convertKeys);
   if (!isJsonObject(value)) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, member]) => [bare(key), MAPS.has(key) ? (member ?? null) : deep(member ?? null)]));
+  return Object.fromEntries(Object.entries(value).map(([key, member]) => [stripUnderscores(key), MAPS.has(key) ? (member ?? null) : convertKeys(member ?? null)]));
 }
 
-function bare(key: string): string {
+function stripUnderscores(key: string): string {
   return key.replaceAll("_", "");
 }

@@ -4,12 +4,12 @@ import type { DatacenterCoordinates, NodeCoordinate } from "../coordinate.ts";
 import { decodeJson, JsonDecodeError, list, number, optional, struct, text } from "./go-struct.ts";
 import { writeList } from "./write.ts";
 
-/** `coordinate/nodes` and `coordinate/node`. */
+/** Encodes the `coordinate/nodes` and `coordinate/node` responses. */
 export function writeCoordinates(coordinates: readonly NodeCoordinate[]): string {
   return writeList(coordinates, ({ node, segment, coord }) => `{"Node":${quoteJson(node)},"Segment":${quoteJson(segment)},"Coord":${writeCoordinate(coord)}}`);
 }
 
-/** `coordinate/datacenters`. */
+/** Encodes the `coordinate/datacenters` response. */
 export function writeDatacenterCoordinates(datacenters: readonly DatacenterCoordinates[]): string {
   return writeList(
     datacenters,
@@ -31,7 +31,10 @@ export interface CoordinateUpdate {
   readonly update: NodeCoordinate;
 }
 
-/** The body of `coordinate/update`. Throws `JsonDecodeError`, also without a coordinate, where Consul 1.8.7 crashes. */
+/**
+ * Decodes a `coordinate/update` body. Throws `JsonDecodeError` if it is invalid or has no
+ * coordinate, a case that crashes Consul 1.8.7.
+ */
 export function decodeCoordinateUpdate(value: JsonValue): CoordinateUpdate {
   const { Datacenter, Node, Segment, Coord, Token } = decodeJson(body, value);
   if (Coord === undefined) throw new JsonDecodeError("Coord is missing");

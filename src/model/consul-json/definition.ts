@@ -4,7 +4,7 @@ import type { CheckDefinition, ServiceDefinition } from "../agent.ts";
 import { type Decoded, decodeJson, duration, type Field, flag, int, list, map, optional, type StructOf, struct, text } from "./go-struct.ts";
 import { proxy } from "./proxy.ts";
 
-/** What both forms of a check have. Fields are those of Consul 1.8.7, asked one by one. */
+/** Fields shared by standalone and nested checks, each verified against Consul 1.8.7. */
 const CHECK_FIELDS = {
   Name: text,
   Notes: text,
@@ -31,7 +31,7 @@ const CHECK_FIELDS = {
   OutputMaxSize: int,
 } as const;
 
-const CHECK_SPELLINGS: Readonly<Record<string, string>> = {
+const CHECK_ALIASES: Readonly<Record<string, string>> = {
   args: "ScriptArgs",
   script_args: "ScriptArgs",
   deregister_critical_service_after: "DeregisterCriticalServiceAfter",
@@ -39,15 +39,15 @@ const CHECK_SPELLINGS: Readonly<Record<string, string>> = {
   tls_skip_verify: "TLSSkipVerify",
   service_id: "ServiceID",
 };
-const SERVICE_SPELLINGS: Readonly<Record<string, string>> = {
+const SERVICE_ALIASES: Readonly<Record<string, string>> = {
   enable_tag_override: "EnableTagOverride",
   socket_path: "SocketPath",
   tagged_addresses: "TaggedAddresses",
 };
 
-const CHECK_NAMES = { spellings: CHECK_SPELLINGS } as const;
-const own = struct("structs.CheckDefinition", { ID: text, ServiceID: text, Token: text, ...CHECK_FIELDS }, CHECK_NAMES);
-const within = struct("structs.CheckType", { CheckID: text, ProxyHTTP: text, ProxyGRPC: text, ServiceID: text, ...CHECK_FIELDS }, CHECK_NAMES);
+const CHECK_NAMES = { spellings: CHECK_ALIASES } as const;
+const standaloneCheck = struct("structs.CheckDefinition", { ID: text, ServiceID: text, Token: text, ...CHECK_FIELDS }, CHECK_NAMES);
+const nestedCheck = struct("structs.CheckType", { CheckID: text, ProxyHTTP: text, ProxyGRPC: text, ServiceID: text, ...CHECK_FIELDS }, CHECK_NAMES);
 
 const address = struct("structs.ServiceAddress", { Address: text, Port: int });
 const weights = struct("structs.Weights", { Passing: int, Warning: int });
@@ -62,30 +62,33 @@ const SERVICE_FIELDS = {
   Meta: map(text, "string"),
   Port: int,
   SocketPath: text,
-  Check: optional(within),
-  Checks: list(within, "*structs.CheckType"),
+  Check: optional(nestedCheck),
+  Checks: list(nestedCheck, "*structs.CheckType"),
   Weights: optional(weights),
   Token: text,
   EnableTagOverride: flag,
   Proxy: proxy,
 } as const;
 
-/** A sidecar is a service within a service; its `Connect` may hold one again, which is refused later with better words. */
+/**
+ * Decodes `Connect`, which may contain a sidecar service. A nested sidecar is accepted here and
+ * rejected later with a clearer error.
+ */
 const connect: Field<ServiceDefinition["connect"]> = {
   zero: undefined,
-  read(value, place) {
+  read(value, location) {
     if (value === null) return undefined;
-    const said = connectFields().read(value, place);
-    return { native: said.Native, sidecar: said.SidecarService };
+    const decoded = connectFields().read(value, location);
+    return { native: decoded.Native, sidecar: decoded.SidecarService };
   },
 };
-const serviceFields = struct("structs.ServiceDefinition", { ...SERVICE_FIELDS, Connect: connect }, { spellings: SERVICE_SPELLINGS });
+const serviceFields = struct("structs.ServiceDefinition", { ...SERVICE_FIELDS, Connect: connect }, { spellings: SERVICE_ALIASES });
 const service: Field<ServiceDefinition> = {
-  zero: serviceOf(serviceFields.zero),
-  read: (value, place) => serviceOf(serviceFields.read(value, place)),
+  zero: toServiceDefinition(serviceFields.zero),
+  read: (value, location) => toServiceDefinition(serviceFields.read(value, location)),
 };
 
-/** Unknown names are passed over here alone, as in Consul. */
+/** As in Consul, this is the only struct in a service definition that ignores unknown fields. */
 function connectFields() {
   return struct(
     "structs.ServiceConnect",
@@ -94,26 +97,32 @@ function connectFields() {
   );
 }
 
-/** A body of `agent/service/register`, or what a configuration says of a service. Throws `JsonDecodeError`. */
+/**
+ * Decodes a service from an `agent/service/register` body or from the configuration. Throws
+ * `JsonDecodeError`.
+ */
 export function decodeServiceDefinition(body: JsonValue): ServiceDefinition {
   return decodeJson(service, body);
 }
 
-/** A body of `agent/check/register`, or what a configuration says of a check. Throws `JsonDecodeError`. */
+/**
+ * Decodes a check from an `agent/check/register` body or from the configuration. Throws
+ * `JsonDecodeError`.
+ */
 export function decodeCheckDefinition(body: JsonValue): CheckDefinition {
-  const said = decodeJson(own, body);
-  return { ...checkOf(said), id: said.ID, serviceId: said.ServiceID, token: said.Token };
+  const decoded = decodeJson(standaloneCheck, body);
+  return { ...toCheckDefinition(decoded), id: decoded.ID, serviceId: decoded.ServiceID, token: decoded.Token };
 }
 
 const update = struct("agent.checkUpdate", { Status: text, Output: text });
 
-/** A body of `agent/check/update`. Throws `JsonDecodeError`. */
+/** Decodes an `agent/check/update` body. Throws `JsonDecodeError`. */
 export function decodeCheckUpdate(body: JsonValue): { readonly status: string; readonly output: string } {
-  const said = decodeJson(update, body);
-  return { status: said.Status, output: said.Output };
+  const decoded = decodeJson(update, body);
+  return { status: decoded.Status, output: decoded.Output };
 }
 
-/** The body that decodes to this check: for files of an agent's own. */
+/** Encodes a check as a registration body, which the agent persists to disk. */
 export function encodeCheckDefinition(check: CheckDefinition): JsonObject {
   return {
     ID: check.id,
@@ -145,79 +154,85 @@ export function encodeCheckDefinition(check: CheckDefinition): JsonObject {
   };
 }
 
-/** The body that decodes to this service, without checks and sidecar: for files of an agent's own. */
-export function encodeServiceDefinition(given: ServiceDefinition): JsonObject {
-  const { taggedAddresses: tagged, weights: weight, connect: mesh } = given;
+/**
+ * Encodes a service as a registration body without checks or sidecar, which the agent persists to
+ * disk.
+ */
+export function encodeServiceDefinition(definition: ServiceDefinition): JsonObject {
+  const { taggedAddresses: tagged, weights: weight, connect: mesh } = definition;
   return {
-    Kind: given.kind,
-    ID: given.id,
-    Name: given.name,
-    Tags: given.tags ?? null,
-    Address: given.address,
+    Kind: definition.kind,
+    ID: definition.id,
+    Name: definition.name,
+    Tags: definition.tags ?? null,
+    Address: definition.address,
     TaggedAddresses:
       tagged === undefined ? null : Object.fromEntries(Object.entries(tagged).map(([name, at]) => [name, { Address: at.address, Port: at.port }])),
-    Meta: given.meta ?? null,
-    Port: given.port,
-    SocketPath: given.socketPath,
+    Meta: definition.meta ?? null,
+    Port: definition.port,
+    SocketPath: definition.socketPath,
     Weights: weight === undefined ? null : { Passing: weight.passing, Warning: weight.warning },
-    Token: given.token,
-    EnableTagOverride: given.enableTagOverride,
-    Proxy: given.proxy ?? null,
+    Token: definition.token,
+    EnableTagOverride: definition.enableTagOverride,
+    Proxy: definition.proxy ?? null,
     Connect: mesh === undefined ? null : { Native: mesh.native },
   };
 }
 
-function serviceOf(said: Decoded<typeof serviceFields>): ServiceDefinition {
-  const single = said.Check === undefined || isEmpty(said.Check) ? [] : [said.Check];
+function toServiceDefinition(decoded: Decoded<typeof serviceFields>): ServiceDefinition {
+  const single = decoded.Check === undefined || isEmpty(decoded.Check) ? [] : [decoded.Check];
   return {
-    kind: said.Kind,
-    id: said.ID,
-    name: said.Name,
-    tags: said.Tags,
-    address: said.Address,
+    kind: decoded.Kind,
+    id: decoded.ID,
+    name: decoded.Name,
+    tags: decoded.Tags,
+    address: decoded.Address,
     taggedAddresses:
-      said.TaggedAddresses && Object.fromEntries(Object.entries(said.TaggedAddresses).map(([name, at]) => [name, { address: at.Address, port: at.Port }])),
-    meta: said.Meta,
-    port: said.Port,
-    socketPath: said.SocketPath,
-    weights: said.Weights && { passing: said.Weights.Passing, warning: said.Weights.Warning },
-    token: said.Token,
-    enableTagOverride: said.EnableTagOverride,
-    proxy: said.Proxy,
-    connect: said.Connect,
-    checks: [...single, ...(said.Checks ?? [])].map((check) => ({ ...checkOf(check), id: check.CheckID, serviceId: "", token: "" })),
+      decoded.TaggedAddresses && Object.fromEntries(Object.entries(decoded.TaggedAddresses).map(([name, at]) => [name, { address: at.Address, port: at.Port }])),
+    meta: decoded.Meta,
+    port: decoded.Port,
+    socketPath: decoded.SocketPath,
+    weights: decoded.Weights && { passing: decoded.Weights.Passing, warning: decoded.Weights.Warning },
+    token: decoded.Token,
+    enableTagOverride: decoded.EnableTagOverride,
+    proxy: decoded.Proxy,
+    connect: decoded.Connect,
+    checks: [...single, ...(decoded.Checks ?? [])].map((check) => ({ ...toCheckDefinition(check), id: check.CheckID, serviceId: "", token: "" })),
   };
 }
 
-/** A `Check` that says nothing counts as none; one in `Checks` does not. */
-function isEmpty(said: Decoded<typeof within>): boolean {
-  return Object.values(said).every((value) => value === undefined || value === "" || value === 0 || value === 0n || value === false);
+/**
+ * Reports whether a check has no fields set. An empty `Check` is ignored, but an empty item in
+ * `Checks` is not.
+ */
+function isEmpty(decoded: Decoded<typeof nestedCheck>): boolean {
+  return Object.values(decoded).every((value) => value === undefined || value === "" || value === 0 || value === 0n || value === false);
 }
 
-function checkOf(said: StructOf<typeof CHECK_FIELDS>): Omit<CheckDefinition, "id" | "serviceId" | "token"> {
+function toCheckDefinition(decoded: StructOf<typeof CHECK_FIELDS>): Omit<CheckDefinition, "id" | "serviceId" | "token"> {
   return {
-    name: said.Name,
-    notes: said.Notes,
-    status: said.Status,
-    args: said.ScriptArgs ?? [],
-    http: said.HTTP,
-    header: Object.fromEntries(Object.entries(said.Header ?? {}).map(([name, values]) => [name, values ?? []])),
-    method: said.Method,
-    body: said.Body,
-    tcp: said.TCP,
-    grpc: said.GRPC,
-    grpcUseTls: said.GRPCUseTLS,
-    tlsSkipVerify: said.TLSSkipVerify,
-    dockerContainerId: said.DockerContainerID,
-    shell: said.Shell,
-    aliasNode: said.AliasNode,
-    aliasService: said.AliasService,
-    intervalMs: durationToMs(said.Interval),
-    timeoutMs: durationToMs(said.Timeout),
-    ttlMs: durationToMs(said.TTL),
-    successBeforePassing: said.SuccessBeforePassing,
-    failuresBeforeCritical: said.FailuresBeforeCritical,
-    deregisterCriticalServiceAfterMs: durationToMs(said.DeregisterCriticalServiceAfter),
-    outputMaxBytes: said.OutputMaxSize,
+    name: decoded.Name,
+    notes: decoded.Notes,
+    status: decoded.Status,
+    args: decoded.ScriptArgs ?? [],
+    http: decoded.HTTP,
+    header: Object.fromEntries(Object.entries(decoded.Header ?? {}).map(([name, values]) => [name, values ?? []])),
+    method: decoded.Method,
+    body: decoded.Body,
+    tcp: decoded.TCP,
+    grpc: decoded.GRPC,
+    grpcUseTls: decoded.GRPCUseTLS,
+    tlsSkipVerify: decoded.TLSSkipVerify,
+    dockerContainerId: decoded.DockerContainerID,
+    shell: decoded.Shell,
+    aliasNode: decoded.AliasNode,
+    aliasService: decoded.AliasService,
+    intervalMs: durationToMs(decoded.Interval),
+    timeoutMs: durationToMs(decoded.Timeout),
+    ttlMs: durationToMs(decoded.TTL),
+    successBeforePassing: decoded.SuccessBeforePassing,
+    failuresBeforeCritical: decoded.FailuresBeforeCritical,
+    deregisterCriticalServiceAfterMs: durationToMs(decoded.DeregisterCriticalServiceAfter),
+    outputMaxBytes: decoded.OutputMaxSize,
   };
 }

@@ -1,24 +1,24 @@
 import { quoteJson } from "../../lib/util/json.ts";
 import type { CheckedInstance } from "../catalog.ts";
-import type { NodeWithAll, QueryExecution } from "../discovery.ts";
+import type { CatalogNodeDetails, QueryExecution } from "../discovery.ts";
 import type { PreparedQuery } from "../operator.ts";
 import type { ReadMeta } from "../options.ts";
 import { writeNode, writeService } from "./catalog.ts";
 import { writeCheck } from "./check.ts";
 import { writeQuery } from "./query.ts";
-import { writeList, writeTextMap, writeTexts } from "./write.ts";
+import { writeList, writeStringMap, writeStringList } from "./write.ts";
 
-/** `internal/ui/node`. Tags that were never given are `null` here. */
-export function writeNodeWithAll({ node, services, checks }: NodeWithAll): string {
-  return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"TaggedAddresses":${writeTextMap(node.taggedAddresses)},"Meta":${writeTextMap(node.meta)},"Services":${writeList(services, (service) => writeService(service, "null"))},"Checks":${writeList(checks, (check) => writeCheck(check, "null"))}}`;
+/** Encodes the `internal/ui/node` response, in which unset tags are `null`. */
+export function writeNodeDetails({ node, services, checks }: CatalogNodeDetails): string {
+  return `{"ID":${quoteJson(node.id)},"Node":${quoteJson(node.node)},"Address":${quoteJson(node.address)},"TaggedAddresses":${writeStringMap(node.taggedAddresses)},"Meta":${writeStringMap(node.meta)},"Services":${writeList(services, (service) => writeService(service, "null"))},"Checks":${writeList(checks, (check) => writeCheck(check, "null"))}}`;
 }
 
-/** `internal/ui/nodes`. */
-export function writeNodesWithAll(nodes: readonly NodeWithAll[]): string {
-  return writeList(nodes, writeNodeWithAll);
+/** Encodes the `internal/ui/nodes` response. */
+export function writeNodeDetailsList(nodes: readonly CatalogNodeDetails[]): string {
+  return writeList(nodes, writeNodeDetails);
 }
 
-/** What the page shows of one service. */
+/** The summary of one service in the web UI. */
 interface Summary {
   kind: string;
   readonly tags: Set<string>;
@@ -28,7 +28,7 @@ interface Summary {
   readonly checks: Record<string, number>;
 }
 
-/** `internal/ui/services`: one entry a service, by name. */
+/** Encodes the `internal/ui/services` response: one entry per service, sorted by name. */
 export function writeServiceSummaries(instances: readonly CheckedInstance[]): string {
   const summaries = new Map<string, Summary>();
   for (const instance of instances) {
@@ -47,7 +47,7 @@ function addTo(summary: Summary, { service, node, checks }: CheckedInstance): vo
   summary.kind = service.kind;
   summary.nodes.push(node.node);
   for (const tag of service.tags ?? []) summary.tags.add(tag);
-  if (service.kind === "connect-proxy") summary.proxyFor.add(destinationOf(service.proxy));
+  if (service.kind === "connect-proxy") summary.proxyFor.add(getProxyDestination(service.proxy));
   const source = service.meta?.["external-source"] ?? "";
   if (source !== "") summary.sources.add(source);
   for (const { status } of checks) summary.checks[status] = (summary.checks[status] ?? 0) + 1;
@@ -55,26 +55,29 @@ function addTo(summary: Summary, { service, node, checks }: CheckedInstance): vo
 
 function writeSummary(name: string, summary: Summary): string {
   const kind = summary.kind === "" ? "" : `"Kind":${quoteJson(summary.kind)},`;
-  const proxyFor = summary.proxyFor.size === 0 ? "" : `"ProxyFor":${writeTexts([...summary.proxyFor].sort())},`;
+  const proxyFor = summary.proxyFor.size === 0 ? "" : `"ProxyFor":${writeStringList([...summary.proxyFor].sort())},`;
   const count = (status: string): number => summary.checks[status] ?? 0;
-  return `{${kind}"Name":${quoteJson(name)},"Tags":${sortedOrNull(summary.tags)},"Nodes":${writeTexts(summary.nodes.sort())},"InstanceCount":${summary.nodes.length},${proxyFor}"ChecksPassing":${count("passing")},"ChecksWarning":${count("warning")},"ChecksCritical":${count("critical")},"ExternalSources":${sortedOrNull(summary.sources)},"GatewayConfig":{}}`;
+  return `{${kind}"Name":${quoteJson(name)},"Tags":${sortedOrNull(summary.tags)},"Nodes":${writeStringList(summary.nodes.sort())},"InstanceCount":${summary.nodes.length},${proxyFor}"ChecksPassing":${count("passing")},"ChecksWarning":${count("warning")},"ChecksCritical":${count("critical")},"ExternalSources":${sortedOrNull(summary.sources)},"GatewayConfig":{}}`;
 }
 
 function sortedOrNull(texts: ReadonlySet<string>): string {
-  return texts.size === 0 ? "null" : writeTexts([...texts].sort());
+  return texts.size === 0 ? "null" : writeStringList([...texts].sort());
 }
 
-function destinationOf(proxy: unknown): string {
+function getProxyDestination(proxy: unknown): string {
   const name: unknown = typeof proxy === "object" && proxy !== null ? Reflect.get(proxy, "DestinationServiceName") : undefined;
   return typeof name === "string" ? name : "";
 }
 
-/** What stands in the bodies of executed and explained queries of a read's headers: an index of 0, and the time in nanoseconds. */
+/**
+ * Encodes the query metadata that execute and explain responses repeat in their bodies. The index
+ * is always 0, and the last contact is in nanoseconds.
+ */
 function writeMeta({ lastContactMs, knownLeader }: ReadMeta, consistency: string): string {
   return `"Index":0,"LastContact":${Math.trunc(lastContactMs) * 1_000_000},"KnownLeader":${knownLeader},"ConsistencyLevel":${quoteJson(consistency)}`;
 }
 
-/** `query/…/execute`. `consistency` as the header has it. */
+/** Encodes the `query/…/execute` response. `consistency` is the value of the response header. */
 export function writeExecution({ found, failovers, meta }: QueryExecution, consistency: string): string {
   const nodes = writeList(found.instances, ({ node, service, checks }) => {
     const shown = checks.length === 0 ? "null" : writeList(checks, (check) => writeCheck(check, "null"));
@@ -83,7 +86,7 @@ export function writeExecution({ found, failovers, meta }: QueryExecution, consi
   return `{"Service":${quoteJson(found.service)},"Nodes":${nodes},"DNS":{"TTL":${quoteJson(found.ttl)}},"Datacenter":${quoteJson(found.datacenter)},"Failovers":${failovers},${writeMeta(meta, consistency)}}`;
 }
 
-/** `query/…/explain`. */
+/** Encodes the `query/…/explain` response. */
 export function writeExplanation(query: PreparedQuery, meta: ReadMeta, consistency: string): string {
   return `{"Query":${writeQuery(query)},${writeMeta(meta, consistency)}}`;
 }

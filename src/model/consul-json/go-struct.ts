@@ -3,12 +3,15 @@ import { goQuote } from "../../lib/util/go-quote.ts";
 import { formatGoTypeError } from "../../lib/util/go-type-error.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../lib/util/json.ts";
 
-/** JSON of the wrong shape. The message is that of Go's encoding/json, which Consul passes on to its clients. */
+/**
+ * JSON that does not match the schema. The message matches Go's encoding/json, whose errors Consul
+ * returns to its clients.
+ */
 export class JsonDecodeError extends Error {
   override readonly name = "JsonDecodeError";
 }
 
-/** A member that the struct does not have. */
+/** The JSON contains a field that the struct does not define. */
 export class UnknownFieldError extends JsonDecodeError {
   readonly field: string;
 
@@ -18,58 +21,60 @@ export class UnknownFieldError extends JsonDecodeError {
   }
 }
 
-/** Where a value stands, for messages: the Go struct it is a field of and the path to it from the root. */
-export interface Place {
+/**
+ * The location of a value for error messages: the enclosing Go struct and the path from the root.
+ */
+export interface FieldLocation {
   readonly struct: string;
   readonly path: string;
 }
 
-/** One Go type: what it is when nothing was said, and how it is read. `null` leaves the zero. */
+/** A decoder for one Go type, with its zero value. `null` decodes to the zero value. */
 export interface Field<T> {
   readonly zero: T;
-  read(value: JsonValue, place: Place): T;
+  read(value: JsonValue, location: FieldLocation): T;
 }
 type Fields = { readonly [name: string]: Field<unknown> };
-/** What a struct of such fields decodes to. */
+/** The decoded type of a struct with the given fields. */
 export type StructOf<F extends Fields> = { readonly [K in keyof F]: F[K] extends Field<infer T> ? T : never };
 export type Decoded<S> = S extends Field<infer T> ? T : never;
 
-const ROOT: Place = { struct: "", path: "" };
+const ROOT: FieldLocation = { struct: "", path: "" };
 
 /** Decodes a whole body. Throws `JsonDecodeError`. */
 export function decodeJson<T>(field: Field<T>, value: JsonValue): T {
   return field.read(value, ROOT);
 }
 
-/** The same field, but `undefined` when it was left out or `null`. */
+/** Wraps a decoder so that a missing or `null` value decodes to `undefined`. */
 export function optional<T>(field: Field<T>): Field<T | undefined> {
-  return { zero: undefined, read: (value, place) => (value === null ? undefined : field.read(value, place)) };
+  return { zero: undefined, read: (value, location) => (value === null ? undefined : field.read(value, location)) };
 }
 
 export const text: Field<string> = {
   zero: "",
-  read(value, place) {
+  read(value, location) {
     if (value === null) return "";
-    if (typeof value !== "string") throw mismatch(value, place, "string");
+    if (typeof value !== "string") throw typeMismatchError(value, location, "string");
     return value;
   },
 };
 
 export const flag: Field<boolean> = {
   zero: false,
-  read(value, place) {
+  read(value, location) {
     if (value === null) return false;
-    if (typeof value !== "boolean") throw mismatch(value, place, "bool");
+    if (typeof value !== "boolean") throw typeMismatchError(value, location, "bool");
     return value;
   },
 };
 
-/** A Go `int`, bounded to what a JavaScript number holds exactly. */
+/** A Go `int`, limited to JavaScript's safe integer range. */
 export const int: Field<number> = {
   zero: 0,
-  read(value, place) {
+  read(value, location) {
     if (value === null) return 0;
-    if (typeof value !== "number" || !Number.isSafeInteger(value)) throw mismatch(value, place, "int");
+    if (typeof value !== "number" || !Number.isSafeInteger(value)) throw typeMismatchError(value, location, "int");
     return value;
   },
 };
@@ -77,10 +82,10 @@ export const int: Field<number> = {
 /** A Go `float64`. */
 export const number: Field<number> = {
   zero: 0,
-  read(value, place) {
+  read(value, location) {
     if (value === null) return 0;
-    if (typeof value !== "number" && typeof value !== "bigint") throw mismatch(value, place, "float64");
-    return floatOf(value);
+    if (typeof value !== "number" && typeof value !== "bigint") throw typeMismatchError(value, location, "float64");
+    return toFloat64(value);
   },
 };
 
@@ -88,46 +93,52 @@ const UINT64_MAX = (1n << 64n) - 1n;
 
 export const uint64: Field<bigint> = {
   zero: 0n,
-  read(value, place) {
+  read(value, location) {
     if (value === null) return 0n;
-    const whole = typeof value === "bigint" ? value : Number.isInteger(value) ? BigInt(Number(value)) : -1n;
-    if (whole < 0n || whole > UINT64_MAX) throw mismatch(value, place, "uint64");
-    return whole;
+    const integer = typeof value === "bigint" ? value : Number.isInteger(value) ? BigInt(Number(value)) : -1n;
+    if (integer < 0n || integer > UINT64_MAX) throw typeMismatchError(value, location, "uint64");
+    return integer;
   },
 };
 
-/** An index: a uint64; what no store can reach becomes the largest safe integer. */
+/** A Raft index: a uint64, clamped to the largest safe integer. */
 export const index: Field<number> = {
   zero: 0,
-  read: (value, place) => indexOf(uint64.read(value, place)),
+  read: (value, location) => clampIndex(uint64.read(value, location)),
 };
 
-export function indexOf(value: bigint): number {
+export function clampIndex(value: bigint): number {
   return value > BigInt(Number.MAX_SAFE_INTEGER) ? Number.MAX_SAFE_INTEGER : Number(value);
 }
 
-/** Nanoseconds, given as a Go duration or as a bare number of them; other types count as nothing, as in Consul. */
+/**
+ * A duration in nanoseconds, from a Go duration string or a number. As in Consul, other types
+ * decode to 0.
+ */
 export const duration: Field<bigint> = {
   zero: 0n,
   read(value) {
-    if (typeof value === "string") return durationOf(value);
-    return typeof value === "number" || typeof value === "bigint" ? int64Of(floatOf(value)) : 0n;
+    if (typeof value === "string") return decodeDuration(value);
+    return typeof value === "number" || typeof value === "bigint" ? toInt64(toFloat64(value)) : 0n;
   },
 };
 
-function floatOf(value: number | bigint): number {
+function toFloat64(value: number | bigint): number {
   const float = Number(value);
   if (!Number.isFinite(float)) throw new JsonDecodeError(`json: cannot unmarshal number ${value} into Go value of type float64`);
   return float;
 }
 
-/** A float64 as an int64: what is beyond its range becomes the least one, as on the processors that Consul runs on. */
-export function int64Of(value: number): bigint {
+/**
+ * Converts a float64 to an int64. Out-of-range values become the minimum int64, as they do in Go on
+ * x86-64.
+ */
+export function toInt64(value: number): bigint {
   return Math.abs(value) < 2 ** 63 ? BigInt(Math.trunc(value)) : -(2n ** 63n);
 }
 
-/** Reads a Go duration; what is none is the fault of the body. */
-export function durationOf(value: string): bigint {
+/** Parses a Go duration. Throws `JsonDecodeError` if it is invalid. */
+export function decodeDuration(value: string): bigint {
   try {
     return parseDuration(value);
   } catch (error) {
@@ -138,39 +149,41 @@ export function durationOf(value: string): bigint {
 
 const octet: Field<number> = {
   zero: 0,
-  read(value, place) {
-    if (typeof value !== "number" || !Number.isInteger(value) || value < 0 || value > 255) throw mismatch(value, place, "uint8");
+  read(value, location) {
+    if (typeof value !== "number" || !Number.isInteger(value) || value < 0 || value > 255) throw typeMismatchError(value, location, "uint8");
     return value;
   },
 };
 const octets = list(octet, "uint8");
 
-/** What Go reads as `[]byte`: base64 with padding, line ends inside are passed over; or a list of numbers. */
+/**
+ * A Go `[]byte`: either padded base64, in which line breaks are ignored, or an array of numbers.
+ */
 export const bytes: Field<Uint8Array> = {
   zero: new Uint8Array(0),
-  read(value, place) {
+  read(value, location) {
     if (value === null) return this.zero;
-    if (isJsonArray(value)) return Uint8Array.from(octets.read(value, place) ?? []);
-    if (typeof value !== "string") throw mismatch(value, place, "[]uint8");
+    if (isJsonArray(value)) return Uint8Array.from(octets.read(value, location) ?? []);
+    if (typeof value !== "string") throw typeMismatchError(value, location, "[]uint8");
     const plain = value.replace(/[\r\n]/g, "");
     if (plain.length % 4 !== 0 || !/^[A-Za-z0-9+/]*={0,2}$/.test(plain)) {
-      const wrong = plain.search(/[^A-Za-z0-9+/]/);
-      throw new JsonDecodeError(`illegal base64 data at input byte ${wrong === -1 ? Math.max(0, plain.length - (plain.length % 4)) : wrong}`);
+      const invalidOffset = plain.search(/[^A-Za-z0-9+/]/);
+      throw new JsonDecodeError(`illegal base64 data at input byte ${invalidOffset === -1 ? Math.max(0, plain.length - (plain.length % 4)) : invalidOffset}`);
     }
     return Buffer.from(plain, "base64");
   },
 };
 
-/** Any JSON, kept with its maps in the order in which Go prints them. */
+/** Any JSON value, with object keys sorted as Go encodes them. */
 export const anything: Field<JsonValue> = { zero: null, read: (value) => sortedJson(value) };
 
 export function list<T>(of: Field<T>, goType: string): Field<readonly T[] | undefined> {
   return {
     zero: undefined,
-    read(value, place) {
+    read(value, location) {
       if (value === null) return undefined;
-      if (!isJsonArray(value)) throw mismatch(value, place, `[]${goType}`);
-      return value.map((item) => (item === null ? of.zero : of.read(item, place)));
+      if (!isJsonArray(value)) throw typeMismatchError(value, location, `[]${goType}`);
+      return value.map((item) => (item === null ? of.zero : of.read(item, location)));
     },
   };
 }
@@ -178,81 +191,84 @@ export function list<T>(of: Field<T>, goType: string): Field<readonly T[] | unde
 export function map<T>(of: Field<T>, goType: string): Field<Readonly<Record<string, T>> | undefined> {
   return {
     zero: undefined,
-    read(value, place) {
+    read(value, location) {
       if (value === null) return undefined;
-      if (!isJsonObject(value)) throw mismatch(value, place, `map[string]${goType}`);
-      const read = Object.keys(value).map((name): [string, T] => [name, of.read(value[name] ?? null, place)]);
-      // fromEntries makes own properties of every name, `__proto__` too
+      if (!isJsonObject(value)) throw typeMismatchError(value, location, `map[string]${goType}`);
+      const read = Object.keys(value).map((name): [string, T] => [name, of.read(value[name] ?? null, location)]);
+      // Object.fromEntries creates an own property for every key, including `__proto__`.
       return Object.fromEntries(read.sort(([a], [b]) => (a < b ? -1 : 1)));
     },
   };
 }
 
-/** How a struct takes names that are none of its fields'. */
-export interface Names {
-  /** Unknown names are passed over. */
+/** Controls how a struct handles names that do not match a field. */
+export interface StructOptions {
+  /** Ignores unknown fields. */
   readonly loose?: boolean;
-  /** Other names of fields, in small letters. What stands under one counts where the field itself says nothing. */
+  /** Lowercase aliases of fields. An alias applies only if the field itself is unset. */
   readonly spellings?: Readonly<Record<string, string>>;
 }
 
 /**
- * A Go struct. Names are matched in any case; unknown ones are refused unless `loose`.
- * @param name the Go type, as messages name it; its last part stands before a field's path
+ * Creates a decoder for a Go struct. Field names are case-insensitive, and unknown fields are
+ * rejected unless `loose` is set. `name` is the Go type name for error messages; its last component
+ * prefixes field paths.
  */
-export function struct<F extends Fields>(name: string, fields: F, how: Names = {}): Field<StructOf<F>> {
+export function struct<F extends Fields>(name: string, fields: F, options: StructOptions = {}): Field<StructOf<F>> {
   const byFold = new Map(Object.keys(fields).map((field) => [field.toLowerCase(), field]));
-  const spellings = new Map(Object.entries(how.spellings ?? {}));
-  const zero = Object.fromEntries(Object.entries(fields).map(([field, kind]) => [field, kind.zero])) as StructOf<F>; // each field's zero is of its type
-  const own = name.startsWith("struct {") ? "" : name.slice(name.lastIndexOf(".") + 1);
+  const spellings = new Map(Object.entries(options.spellings ?? {}));
+  // Each zero value has its field's type.
+  const zero = Object.fromEntries(Object.entries(fields).map(([field, kind]) => [field, kind.zero])) as StructOf<F>;
+  const shortName = name.startsWith("struct {") ? "" : name.slice(name.lastIndexOf(".") + 1);
   return {
     zero,
-    read(value, place) {
+    read(value, location) {
       if (value === null) return zero;
-      if (!isJsonObject(value)) throw mismatch(value, place, name);
+      if (!isJsonObject(value)) throw typeMismatchError(value, location, name);
       const out: Record<string, unknown> = { ...zero };
-      const spelt: Record<string, unknown> = {};
-      for (const given of Object.keys(value)) {
-        const fold = given.toLowerCase();
+      const aliased: Record<string, unknown> = {};
+      for (const inputName of Object.keys(value)) {
+        const fold = inputName.toLowerCase();
         const spelling = spellings.get(fold);
         const field = byFold.get(fold) ?? spelling;
         const kind = field === undefined ? undefined : fields[field];
         if (field === undefined || kind === undefined) {
-          if (how.loose === true) continue;
-          throw new UnknownFieldError(given);
+          if (options.loose === true) continue;
+          throw new UnknownFieldError(inputName);
         }
-        const member = value[given] ?? null;
-        // Go leaves what is no pointer, map or list as it is when `null` comes; only the same name in another case can have been there before.
+        const member = value[inputName] ?? null;
+        // In Go, `null` leaves a field unchanged unless it is a pointer, map or slice. This matters
+        // only if the name appeared earlier in a different case.
         if (member === null && kind.zero !== undefined) continue;
-        const read = kind.read(member, { struct: own, path: place.path === "" ? field : `${place.path}.${field}` });
-        (byFold.has(fold) ? out : spelt)[field] = read;
+        const read = kind.read(member, { struct: shortName, path: location.path === "" ? field : `${location.path}.${field}` });
+        (byFold.has(fold) ? out : aliased)[field] = read;
       }
-      for (const [field, read] of Object.entries(spelt)) if (saysNothing(out[field])) out[field] = read;
-      return out as StructOf<F>; // every member was read by its own field
+      for (const [field, read] of Object.entries(aliased)) if (isZeroValue(out[field])) out[field] = read;
+      return out as StructOf<F>; // Each field was decoded by its own decoder.
     },
   };
 }
 
-/** Whether a field is as if nothing had been said of it. */
-function saysNothing(value: unknown): boolean {
+/** Reports whether a value is a zero value or an empty list. */
+function isZeroValue(value: unknown): boolean {
   return value === undefined || value === "" || value === 0 || value === 0n || value === false || (Array.isArray(value) && value.length === 0);
 }
 
-/** A duration as Consul prints it in JSON. */
+/** Formats a duration as Consul does in JSON. */
 export function durationText(value: bigint): string {
   return formatDuration(value);
 }
 
-/** The error for a value of another type. */
-export function mismatch(value: JsonValue, place: Place, goType: string): JsonDecodeError {
+/** Creates the error for a type mismatch. */
+export function typeMismatchError(value: JsonValue, location: FieldLocation, goType: string): JsonDecodeError {
   const showsNumber = goType === "int" || goType === "uint64";
-  return new JsonDecodeError(formatGoTypeError(value, { ...place, type: goType, showsNumber }));
+  return new JsonDecodeError(formatGoTypeError(value, { ...location, type: goType, showsNumber }));
 }
 
-/** Go's `interface {}`: every number is a float64. */
+/** Decodes like Go's `interface {}`: all numbers become float64, and object keys are sorted. */
 function sortedJson(value: JsonValue): JsonValue {
   if (isJsonArray(value)) return value.map(sortedJson);
-  if (typeof value === "number" || typeof value === "bigint") return floatOf(value);
+  if (typeof value === "number" || typeof value === "bigint") return toFloat64(value);
   if (!isJsonObject(value)) return value;
   const object: JsonObject = value;
   return Object.fromEntries(

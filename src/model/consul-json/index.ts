@@ -1,5 +1,5 @@
 export {
-  type AclShapes,
+  type AclEncodeContext,
   writeAuthMethod,
   writeBindingRule,
   writeBootstrapToken,
@@ -14,7 +14,7 @@ export {
   decodeBindingRule,
   decodeLegacyToken,
   decodeLogin,
-  decodeOwnToken,
+  decodeAgentToken,
   decodePolicy,
   decodeRole,
   decodeToken,
@@ -29,19 +29,19 @@ export {
   writeServiceNodes,
   writeServiceTags,
 } from "./catalog.ts";
-export { checkTypeOf, writeCheckList, writeChecks } from "./check.ts";
-export { definitionJson, withoutWrapper } from "./config-definition.ts";
+export { inferCheckType, writeCheckList, writeChecks } from "./check.ts";
+export { toApiDefinition, unwrapConfigDefinition } from "./config-definition.ts";
 export { type CoordinateUpdate, decodeCoordinateUpdate, writeCoordinate, writeCoordinates, writeDatacenterCoordinates } from "./coordinate.ts";
 export { decodeCheckDefinition, decodeCheckUpdate, decodeServiceDefinition, encodeCheckDefinition, encodeServiceDefinition } from "./definition.ts";
-export { writeExecution, writeExplanation, writeNodesWithAll, writeNodeWithAll, writeServiceSummaries } from "./discovery.ts";
+export { writeExecution, writeExplanation, writeNodeDetailsList, writeNodeDetails, writeServiceSummaries } from "./discovery.ts";
 export { JsonDecodeError, UnknownFieldError } from "./go-struct.ts";
-export { writeKeyringAnswers } from "./gossip.ts";
+export { writeKeyringResponses } from "./gossip.ts";
 export { writeKeys, writeKvEntry, writeOneKvEntry } from "./kv.ts";
-export { KvLists } from "./kv-lists.ts";
+export { KvListCache } from "./kv-lists.ts";
 export { type LocalHealth, writeAgentChecks, writeAgentService, writeAgentServices, writeLocalHealth, writeLocalHealths } from "./local.ts";
 export { decodeAutopilotConfig, decodeKeyringKey, writeAutopilotConfig, writeOperatorHealth, writeRaftConfiguration } from "./operator.ts";
 export { decodeQuery, writeQueries, writeQuery } from "./query.ts";
 export { decodeDeregistration, decodeRegistration } from "./registration.ts";
 export { decodeSessionBody, type SessionBody, writeSession, writeSessions } from "./session.ts";
 export { decodeTxn, type TxnBody, writeTxnErrors, writeTxnResults } from "./txn.ts";
-export { writeList, writeTexts } from "./write.ts";
+export { writeList, writeStringList } from "./write.ts";

@@ -1,10 +1,10 @@
 import { flatString } from "../../lib/util/flat-string.ts";
 import { quoteJsonBytes } from "../../lib/util/json.ts";
-import { JsonBytes } from "../../lib/util/json-bytes.ts";
+import { JsonByteWriter } from "../../lib/util/json-bytes.ts";
 import type { KvEntry } from "../kv.ts";
 
-/** The text of a list, and where in it that of each entry ends. */
-interface Written {
+/** An encoded list and the end offset of each entry in it. */
+interface EncodedList {
   readonly entries: readonly KvEntry[];
   readonly ends: Uint32Array;
   readonly bytes: Buffer;
@@ -18,37 +18,41 @@ const LIST_OVERHEAD_BYTES = 1536;
 const ENTRY_OVERHEAD_BYTES = 160;
 
 /**
- * Writes lists of keys as `writeKvEntry` has them. Of the lists that were asked for last it keeps the text: a list in which nothing has changed is
- * sent again as it is, and of another one only those entries are written that are new.
+ * Encodes KV lists in the format of `writeKvEntry` and caches the most recently used ones. An
+ * unchanged list is served from the cache. For a changed list, only new or modified entries are
+ * encoded.
  */
-export class KvLists {
-  /** By name, the one that was not asked for longest first. */
-  readonly #kept = new Map<string, Written>();
+export class KvListCache {
+  /** Cached lists by name, least recently used first. */
+  readonly #cache = new Map<string, EncodedList>();
   readonly #maxBytes: number;
-  readonly #out = new JsonBytes();
-  #keptBytes = 0;
+  readonly #out = new JsonByteWriter();
+  #cachedBytes = 0;
   /** The last list that was too large to cache. Its readers share it until it is collected. */
-  #oversized: WeakRef<Written> | undefined;
+  #oversized: WeakRef<EncodedList> | undefined;
 
   constructor(maxBytes: number) {
     this.#maxBytes = maxBytes;
   }
 
-  /** `name`: under which the same list is asked for again. Nobody may write to what it gives. */
+  /**
+   * Returns the encoded list. `name` is the cache key. The caller must not modify the returned
+   * buffer.
+   */
   write(name: string, entries: readonly KvEntry[]): Buffer {
-    const cached = this.#kept.get(name);
+    const cached = this.#cache.get(name);
     const before = cached ?? this.#oversized?.deref();
-    const same = before === undefined ? 0 : sameFrom(before, 0, entries, 0);
+    const same = before === undefined ? 0 : countEqualEntries(before, 0, entries, 0);
     if (before !== undefined && same === entries.length && same === before.entries.length) {
-      if (cached !== undefined) this.#keep(name, cached);
+      if (cached !== undefined) this.#store(name, cached);
       return before.bytes;
     }
-    const written = this.#writeAnew(name, entries, before);
-    this.#keep(name, written);
-    return written.bytes;
+    const encoded = this.#encode(name, entries, before);
+    this.#store(name, encoded);
+    return encoded.bytes;
   }
 
-  #writeAnew(name: string, entries: readonly KvEntry[], before: Written | undefined): Written {
+  #encode(name: string, entries: readonly KvEntry[], before: EncodedList | undefined): EncodedList {
     const out = this.#out;
     const ends = new Uint32Array(entries.length);
     const known = before?.entries ?? [];
@@ -58,14 +62,14 @@ export class KvLists {
       const entry = entries[at] as KvEntry;
       if (at > 0) out.ascii(",");
       while (seen < known.length && (known[seen] as KvEntry).key < entry.key) seen += 1;
-      const same = before === undefined ? 0 : sameFrom(before, seen, entries, at);
+      const same = before === undefined ? 0 : countEqualEntries(before, seen, entries, at);
       if (before === undefined || same === 0) {
         writeEntry(out, entry);
         ends[at] = out.size;
         at += 1;
         continue;
       }
-      const from = startOf(before, seen);
+      const from = getStartOffset(before, seen);
       const moved = out.size - from;
       out.bytes(before.bytes.subarray(from, before.ends[seen + same - 1]));
       for (const last = at + same; at < last; at++, seen++) ends[at] = (before.ends[seen] as number) + moved;
@@ -75,24 +79,24 @@ export class KvLists {
     return { entries, ends, bytes, retainedBytes: estimateRetainedBytes(name, entries, bytes) };
   }
 
-  #keep(name: string, written: Written): void {
-    this.#forget(name);
-    if (written.retainedBytes > this.#maxBytes) {
-      this.#oversized = new WeakRef(written);
+  #store(name: string, encoded: EncodedList): void {
+    this.#evict(name);
+    if (encoded.retainedBytes > this.#maxBytes) {
+      this.#oversized = new WeakRef(encoded);
       return;
     }
     // The name may be a slice of a much longer request line.
-    this.#kept.set(flatString(name), written);
-    this.#keptBytes += written.retainedBytes;
-    for (const oldest of this.#kept.keys()) {
-      if (this.#keptBytes <= this.#maxBytes) return;
-      this.#forget(oldest);
+    this.#cache.set(flatString(name), encoded);
+    this.#cachedBytes += encoded.retainedBytes;
+    for (const oldest of this.#cache.keys()) {
+      if (this.#cachedBytes <= this.#maxBytes) return;
+      this.#evict(oldest);
     }
   }
 
-  #forget(name: string): void {
-    this.#keptBytes -= this.#kept.get(name)?.retainedBytes ?? 0;
-    this.#kept.delete(name);
+  #evict(name: string): void {
+    this.#cachedBytes -= this.#cache.get(name)?.retainedBytes ?? 0;
+    this.#cache.delete(name);
   }
 }
 
@@ -106,26 +110,29 @@ function estimateRetainedBytes(name: string, entries: readonly KvEntry[], text: 
   return bytes;
 }
 
-function startOf({ ends }: Written, at: number): number {
+function getStartOffset({ ends }: EncodedList, at: number): number {
   return at === 0 ? 1 : (ends[at - 1] as number) + 1;
 }
 
-/** How many entries in a row are the same in both, from these places on. */
-function sameFrom({ entries: known }: Written, from: number, entries: readonly KvEntry[], at: number): number {
-  const most = Math.min(known.length - from, entries.length - at);
+/** Counts the consecutive entries that are equal in both lists, starting at the given positions. */
+function countEqualEntries({ entries: known }: EncodedList, from: number, entries: readonly KvEntry[], at: number): number {
+  const maxCount = Math.min(known.length - from, entries.length - at);
   let same = 0;
-  while (same < most && isSame(known[from + same] as KvEntry, entries[at + same] as KvEntry)) same += 1;
+  while (same < maxCount && isSame(known[from + same] as KvEntry, entries[at + same] as KvEntry)) same += 1;
   return same;
 }
 
-/** Entries of this server's own state are the same objects; those that another server has sent are not. */
+/**
+ * Compares entries by identity, which suffices for local state, and then by value for entries
+ * received from another server.
+ */
 function isSame(a: KvEntry, b: KvEntry): boolean {
   if (a === b) return true;
   const isSameWrite = a.modifyIndex === b.modifyIndex && a.createIndex === b.createIndex && a.lockIndex === b.lockIndex && a.flags === b.flags;
   return isSameWrite && a.session === b.session && a.key === b.key && a.value === b.value;
 }
 
-function writeEntry(out: JsonBytes, { lockIndex, key, flags, value, session, createIndex, modifyIndex }: KvEntry): void {
+function writeEntry(out: JsonByteWriter, { lockIndex, key, flags, value, session, createIndex, modifyIndex }: KvEntry): void {
   out.ascii('{"LockIndex":');
   out.whole(lockIndex);
   out.ascii(',"Key":');

@@ -4,27 +4,27 @@ import type { AutopilotConfig, OperatorHealth, RaftConfigurationInfo } from "../
 import { decodeJson, duration, flag, index, struct, text } from "./go-struct.ts";
 import { writeList } from "./write.ts";
 
-/** `operator/raft/configuration`. */
+/** Encodes the `operator/raft/configuration` response. */
 export function writeRaftConfiguration(info: RaftConfigurationInfo): string {
   const servers = writeList(
     info.servers,
-    (one) =>
-      `{"ID":${quoteJson(one.id)},"Node":${quoteJson(one.node)},"Address":${quoteJson(one.address)},"Leader":${one.leader},"ProtocolVersion":${quoteJson(one.protocolVersion)},"Voter":${one.voter}}`,
+    (server) =>
+      `{"ID":${quoteJson(server.id)},"Node":${quoteJson(server.node)},"Address":${quoteJson(server.address)},"Leader":${server.leader},"ProtocolVersion":${quoteJson(server.protocolVersion)},"Voter":${server.voter}}`,
   );
   return `{"Servers":${servers},"Index":${info.index}}`;
 }
 
-/** `operator/autopilot/configuration`. */
+/** Encodes the `operator/autopilot/configuration` response. */
 export function writeAutopilotConfig(config: AutopilotConfig): string {
   return `{"CleanupDeadServers":${config.cleanupDeadServers},"LastContactThreshold":"${formatDurationMs(config.lastContactThresholdMs)}","MaxTrailingLogs":${config.maxTrailingLogs},"MinQuorum":${config.minQuorum},"ServerStabilizationTime":"${formatDurationMs(config.serverStabilizationTimeMs)}","RedundancyZoneTag":${quoteJson(config.redundancyZoneTag)},"DisableUpgradeMigration":${config.disableUpgradeMigration},"UpgradeVersionTag":${quoteJson(config.upgradeVersionTag)},"CreateIndex":${config.createIndex},"ModifyIndex":${config.modifyIndex}}`;
 }
 
-/** `operator/autopilot/health`. */
+/** Encodes the `operator/autopilot/health` response. */
 export function writeOperatorHealth(health: OperatorHealth): string {
   const servers = writeList(
     health.servers,
-    (one) =>
-      `{"ID":${quoteJson(one.id)},"Name":${quoteJson(one.name)},"Address":${quoteJson(one.address)},"SerfStatus":"${one.serfStatus}","Version":${quoteJson(one.version)},"Leader":${one.leader},"LastContact":"${formatDurationMs(one.lastContactMs)}","LastTerm":${one.lastTerm},"LastIndex":${one.lastIndex},"Healthy":${one.healthy},"Voter":${one.voter},"StableSince":${quoteJson(one.stableSince)}}`,
+    (server) =>
+      `{"ID":${quoteJson(server.id)},"Name":${quoteJson(server.name)},"Address":${quoteJson(server.address)},"SerfStatus":"${server.serfStatus}","Version":${quoteJson(server.version)},"Leader":${server.leader},"LastContact":"${formatDurationMs(server.lastContactMs)}","LastTerm":${server.lastTerm},"LastIndex":${server.lastIndex},"Healthy":${server.healthy},"Voter":${server.voter},"StableSince":${quoteJson(server.stableSince)}}`,
   );
   return `{"Healthy":${health.healthy},"FailureTolerance":${health.failureTolerance},"Servers":${servers}}`;
 }
@@ -42,24 +42,27 @@ const autopilotBody = struct("api.AutopilotConfiguration", {
   ModifyIndex: index,
 });
 
-/** A body of `operator/autopilot/configuration`; what it leaves out becomes zero. Throws `JsonDecodeError`. */
+/**
+ * Decodes an `operator/autopilot/configuration` body. Omitted fields become zero. Throws
+ * `JsonDecodeError`.
+ */
 export function decodeAutopilotConfig(body: JsonValue): Omit<AutopilotConfig, "createIndex" | "modifyIndex"> {
-  const said = decodeJson(autopilotBody, body);
+  const decoded = decodeJson(autopilotBody, body);
   return {
-    cleanupDeadServers: said.CleanupDeadServers,
-    lastContactThresholdMs: durationToMs(said.LastContactThreshold),
-    maxTrailingLogs: said.MaxTrailingLogs,
-    minQuorum: said.MinQuorum,
-    serverStabilizationTimeMs: durationToMs(said.ServerStabilizationTime),
-    redundancyZoneTag: said.RedundancyZoneTag,
-    disableUpgradeMigration: said.DisableUpgradeMigration,
-    upgradeVersionTag: said.UpgradeVersionTag,
+    cleanupDeadServers: decoded.CleanupDeadServers,
+    lastContactThresholdMs: durationToMs(decoded.LastContactThreshold),
+    maxTrailingLogs: decoded.MaxTrailingLogs,
+    minQuorum: decoded.MinQuorum,
+    serverStabilizationTimeMs: durationToMs(decoded.ServerStabilizationTime),
+    redundancyZoneTag: decoded.RedundancyZoneTag,
+    disableUpgradeMigration: decoded.DisableUpgradeMigration,
+    upgradeVersionTag: decoded.UpgradeVersionTag,
   };
 }
 
 const keyringBody = struct("agent.keyringArgs", { Key: text, Token: text, RelayFactor: index, LocalOnly: flag });
 
-/** A body of `operator/keyring`. Throws `JsonDecodeError`. */
+/** Returns the key from an `operator/keyring` body. Throws `JsonDecodeError`. */
 export function decodeKeyringKey(body: JsonValue): string {
   return decodeJson(keyringBody, body).Key;
 }

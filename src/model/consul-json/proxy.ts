@@ -3,12 +3,14 @@ import { anything, type Decoded, type Field, flag, int, list, map, optional, str
 
 const EMPTY_PROXY = `{"MeshGateway":{},"Expose":{}}`;
 
-/** `ServiceInstance.proxy` is what the field `proxy` made, or nothing. */
+/** Encodes `ServiceInstance.proxy`, which is either the output of the `proxy` decoder or absent. */
 export function writeProxy(settings: unknown): string {
   return typeof settings === "object" && settings !== null ? writeJson(settings as JsonObject) : EMPTY_PROXY;
 }
 
-/** `ServiceInstance.connect` is what the field `connect` made, or nothing. */
+/**
+ * Encodes `ServiceInstance.connect`, which is either the output of the `connect` decoder or absent.
+ */
 export function writeConnect(settings: unknown): string {
   return typeof settings === "object" && settings !== null ? writeJson(settings as JsonObject) : "{}";
 }
@@ -60,76 +62,82 @@ const proxyBody = struct(
   },
 );
 
-/** The same as transactions know it, by the names of the API's client alone. */
+/** Proxy settings in transactions, which accept only the API client's field names. */
 export const clientProxy = struct("api.AgentServiceConnectProxyConfig", {
   ...PROXY,
   Upstreams: list(struct("api.Upstream", UPSTREAM), "api.Upstream"),
   Expose: struct("api.ExposeConfig", { Checks: flag, Paths: list(struct("api.ExposePath", EXPOSE_PATH), "api.ExposePath") }),
 });
 
-/** Settings of a Connect proxy, checked and laid out as Consul prints them; `undefined`: the empty ones. */
+/**
+ * Decodes Connect proxy settings and normalizes them to Consul's output format. `undefined` means
+ * empty settings.
+ */
 export const proxy: Field<JsonObject | undefined> = {
   zero: undefined,
-  read(value, place) {
+  read(value, location) {
     if (value === null) return undefined;
-    return shownProxy(proxyBody.read(value, place));
+    return normalizeProxy(proxyBody.read(value, location));
   },
 };
 
-/** Whether a service speaks Connect itself. A sidecar's definition is the agent's affair and is not kept. */
+/**
+ * Decodes whether a service is Connect-native. A sidecar definition is dropped, because only the
+ * agent uses it.
+ */
 export const connect: Field<JsonObject | undefined> = {
   zero: undefined,
-  read(value, place) {
-    const said = optional(
+  read(value, location) {
+    const decoded = optional(
       struct("structs.ServiceConnect", { Native: flag, SidecarService: anything }, { loose: true, spellings: { sidecar_service: "SidecarService" } }),
-    ).read(value, place);
-    return said?.Native === true ? { Native: true } : undefined;
+    ).read(value, location);
+    return decoded?.Native === true ? { Native: true } : undefined;
   },
 };
 
-function shownProxy(said: Decoded<typeof proxyBody>): JsonObject {
-  const paths = said.Expose.Paths ?? [];
-  const shown: JsonObject = {
-    DestinationServiceName: said.DestinationServiceName || undefined,
-    DestinationServiceID: said.DestinationServiceID || undefined,
-    LocalServiceAddress: said.LocalServiceAddress || undefined,
-    LocalServicePort: said.LocalServicePort || undefined,
-    Config: said.Config === undefined || Object.keys(said.Config).length === 0 ? undefined : said.Config,
-    Upstreams: said.Upstreams === undefined || said.Upstreams.length === 0 ? undefined : said.Upstreams.map(shownUpstream),
-    MeshGateway: shownMode(said.MeshGateway),
-    Expose: withoutAbsent({ Checks: said.Expose.Checks || undefined, Paths: paths.length === 0 ? undefined : paths.map(shownPath) }),
+function normalizeProxy(decoded: Decoded<typeof proxyBody>): JsonObject {
+  const paths = decoded.Expose.Paths ?? [];
+  const normalized: JsonObject = {
+    DestinationServiceName: decoded.DestinationServiceName || undefined,
+    DestinationServiceID: decoded.DestinationServiceID || undefined,
+    LocalServiceAddress: decoded.LocalServiceAddress || undefined,
+    LocalServicePort: decoded.LocalServicePort || undefined,
+    Config: decoded.Config === undefined || Object.keys(decoded.Config).length === 0 ? undefined : decoded.Config,
+    Upstreams: decoded.Upstreams === undefined || decoded.Upstreams.length === 0 ? undefined : decoded.Upstreams.map(normalizeUpstream),
+    MeshGateway: normalizeMeshGateway(decoded.MeshGateway),
+    Expose: omitUndefined({ Checks: decoded.Expose.Checks || undefined, Paths: paths.length === 0 ? undefined : paths.map(normalizeExposePath) }),
   };
-  return withoutAbsent(shown);
+  return omitUndefined(normalized);
 }
 
-function shownUpstream(said: Decoded<typeof upstream>): JsonObject {
-  return withoutAbsent({
-    DestinationType: said.DestinationType,
-    DestinationNamespace: said.DestinationNamespace || undefined,
-    DestinationName: said.DestinationName,
-    Datacenter: said.Datacenter,
-    LocalBindAddress: said.LocalBindAddress || undefined,
-    LocalBindPort: said.LocalBindPort,
-    Config: said.Config ?? null,
-    MeshGateway: shownMode(said.MeshGateway),
+function normalizeUpstream(decoded: Decoded<typeof upstream>): JsonObject {
+  return omitUndefined({
+    DestinationType: decoded.DestinationType,
+    DestinationNamespace: decoded.DestinationNamespace || undefined,
+    DestinationName: decoded.DestinationName,
+    Datacenter: decoded.Datacenter,
+    LocalBindAddress: decoded.LocalBindAddress || undefined,
+    LocalBindPort: decoded.LocalBindPort,
+    Config: decoded.Config ?? null,
+    MeshGateway: normalizeMeshGateway(decoded.MeshGateway),
   });
 }
 
-function shownPath(said: Decoded<typeof exposePath>): JsonObject {
-  return withoutAbsent({
-    ListenerPort: said.ListenerPort || undefined,
-    Path: said.Path || undefined,
-    LocalPathPort: said.LocalPathPort || undefined,
-    Protocol: said.Protocol || undefined,
-    ParsedFromCheck: said.ParsedFromCheck,
+function normalizeExposePath(decoded: Decoded<typeof exposePath>): JsonObject {
+  return omitUndefined({
+    ListenerPort: decoded.ListenerPort || undefined,
+    Path: decoded.Path || undefined,
+    LocalPathPort: decoded.LocalPathPort || undefined,
+    Protocol: decoded.Protocol || undefined,
+    ParsedFromCheck: decoded.ParsedFromCheck,
   });
 }
 
-function shownMode(said: Decoded<typeof meshGateway>): JsonObject {
-  return said.Mode === "" ? {} : { Mode: said.Mode };
+function normalizeMeshGateway(decoded: Decoded<typeof meshGateway>): JsonObject {
+  return decoded.Mode === "" ? {} : { Mode: decoded.Mode };
 }
 
-/** Members that are `undefined` would not survive the way to the store. */
-function withoutAbsent(object: JsonObject): JsonObject {
+/** Removes `undefined` fields, which would not survive serialization to the store. */
+function omitUndefined(object: JsonObject): JsonObject {
   return Object.fromEntries(Object.entries(object).filter(([, value]) => value !== undefined));
 }

@@ -1,13 +1,13 @@
 import { type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import type { PreparedQuery } from "../operator.ts";
 import { decodeJson, flag, index, int, list, map, struct, text } from "./go-struct.ts";
-import { writeList, writeTextMap, writeTexts } from "./write.ts";
+import { writeList, writeStringMap, writeStringList } from "./write.ts";
 
-/** A prepared query as Consul 1.8.7 prints it. */
+/** Encodes a prepared query as Consul 1.8.7 does. */
 export function writeQuery(query: PreparedQuery): string {
   const { service, template } = query;
-  const failover = `{"NearestN":${service.failover.nearestN},"Datacenters":${writeTexts(service.failover.datacenters)}}`;
-  return `{"ID":${quoteJson(query.id)},"Name":${quoteJson(query.name)},"Session":${quoteJson(query.session)},"Token":${quoteJson(query.token)},"Template":{"Type":${quoteJson(template.type)},"Regexp":${quoteJson(template.regexp)},"RemoveEmptyTags":${template.removeEmptyTags}},"Service":{"Service":${quoteJson(service.service)},"Failover":${failover},"OnlyPassing":${service.onlyPassing},"IgnoreCheckIDs":${writeTexts(service.ignoreCheckIds)},"Near":${quoteJson(service.near)},"Tags":${writeTexts(service.tags)},"NodeMeta":${writeTextMap(service.nodeMeta)},"ServiceMeta":${writeTextMap(service.serviceMeta)},"Connect":${service.connect}},"DNS":{"TTL":${quoteJson(query.dns.ttl)}},"CreateIndex":${query.createIndex},"ModifyIndex":${query.modifyIndex}}`;
+  const failover = `{"NearestN":${service.failover.nearestN},"Datacenters":${writeStringList(service.failover.datacenters)}}`;
+  return `{"ID":${quoteJson(query.id)},"Name":${quoteJson(query.name)},"Session":${quoteJson(query.session)},"Token":${quoteJson(query.token)},"Template":{"Type":${quoteJson(template.type)},"Regexp":${quoteJson(template.regexp)},"RemoveEmptyTags":${template.removeEmptyTags}},"Service":{"Service":${quoteJson(service.service)},"Failover":${failover},"OnlyPassing":${service.onlyPassing},"IgnoreCheckIDs":${writeStringList(service.ignoreCheckIds)},"Near":${quoteJson(service.near)},"Tags":${writeStringList(service.tags)},"NodeMeta":${writeStringMap(service.nodeMeta)},"ServiceMeta":${writeStringMap(service.serviceMeta)},"Connect":${service.connect}},"DNS":{"TTL":${quoteJson(query.dns.ttl)}},"CreateIndex":${query.createIndex},"ModifyIndex":${query.modifyIndex}}`;
 }
 
 export function writeQueries(queries: readonly PreparedQuery[]): string {
@@ -36,15 +36,17 @@ const queryBody = struct("structs.PreparedQuery", {
   ModifyIndex: index,
 });
 
-/** A body of `/v1/query`. What it must have is said by whoever stores it. Throws `JsonDecodeError`. */
+/**
+ * Decodes a `/v1/query` body. The server validates required fields later. Throws `JsonDecodeError`.
+ */
 export function decodeQuery(body: JsonValue): Omit<PreparedQuery, "createIndex" | "modifyIndex"> {
-  const said = decodeJson(queryBody, body);
-  const { Service: service, Template: template } = said;
+  const decoded = decodeJson(queryBody, body);
+  const { Service: service, Template: template } = decoded;
   return {
-    id: said.ID,
-    name: said.Name,
-    session: said.Session,
-    token: said.Token,
+    id: decoded.ID,
+    name: decoded.Name,
+    session: decoded.Session,
+    token: decoded.Token,
     template: { type: template.Type, regexp: template.Regexp, removeEmptyTags: template.RemoveEmptyTags },
     service: {
       service: service.Service,
@@ -57,6 +59,6 @@ export function decodeQuery(body: JsonValue): Omit<PreparedQuery, "createIndex" 
       serviceMeta: service.ServiceMeta,
       connect: service.Connect,
     },
-    dns: { ttl: said.DNS.TTL },
+    dns: { ttl: decoded.DNS.TTL },
   };
 }

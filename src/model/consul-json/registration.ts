@@ -1,7 +1,7 @@
 import type { JsonValue } from "../../lib/util/json.ts";
 import type { CatalogNode, Check, Registration, ServiceInstance } from "../catalog.ts";
-import { weightsFault } from "../service-rules.ts";
-import { checkTypeOf, definition } from "./check.ts";
+import { getWeightsError } from "../service-rules.ts";
+import { inferCheckType, definition } from "./check.ts";
 import { type Decoded, decodeJson, flag, index, int, list, map, optional, struct, text } from "./go-struct.ts";
 import { connect, proxy } from "./proxy.ts";
 
@@ -55,34 +55,37 @@ const registration = struct("structs.RegisterRequest", {
 });
 const deregistration = struct("structs.DeregisterRequest", { Datacenter: text, Node: text, Address: text, ServiceID: text, CheckID: text, Token: text });
 
-/** What is written when a body says nothing of weights, or nothing in them. */
-const NO_WEIGHTS = { passing: 1, warning: 1 } as const;
+/** Default weights, used when the request omits them or leaves them empty. */
+const DEFAULT_WEIGHTS = { passing: 1, warning: 1 } as const;
 
-/** A body of `catalog/register`. Names and addresses may be empty still: the catalog says what it must have. Throws `JsonDecodeError`. */
+/**
+ * Decodes a `catalog/register` body. Names and addresses may be empty, because the catalog
+ * validates required fields later. Throws `JsonDecodeError`.
+ */
 export function decodeRegistration(body: JsonValue): { readonly datacenter: string; readonly token: string; readonly registration: Registration } {
-  const said = decodeJson(registration, body);
+  const decoded = decodeJson(registration, body);
   const node: Omit<CatalogNode, "createIndex" | "modifyIndex"> = {
-    id: said.ID,
-    node: said.Node,
-    address: said.Address,
-    datacenter: said.Datacenter,
-    taggedAddresses: said.TaggedAddresses,
-    meta: said.NodeMeta,
+    id: decoded.ID,
+    node: decoded.Node,
+    address: decoded.Address,
+    datacenter: decoded.Datacenter,
+    taggedAddresses: decoded.TaggedAddresses,
+    meta: decoded.NodeMeta,
   };
-  const checks = said.Check === undefined ? [] : [said.Check];
+  const checks = decoded.Check === undefined ? [] : [decoded.Check];
   return {
-    datacenter: said.Datacenter,
-    token: said.Token,
+    datacenter: decoded.Datacenter,
+    token: decoded.Token,
     registration: {
       node,
-      skipNodeUpdate: said.SkipNodeUpdate,
-      service: said.Service === undefined ? undefined : serviceOf(said.Node, said.Service),
-      checks: [...checks, ...(said.Checks ?? [])].map(checkOf),
+      skipNodeUpdate: decoded.SkipNodeUpdate,
+      service: decoded.Service === undefined ? undefined : toServiceInstance(decoded.Node, decoded.Service),
+      checks: [...checks, ...(decoded.Checks ?? [])].map(toCheck),
     },
   };
 }
 
-/** A body of `catalog/deregister`. Throws `JsonDecodeError`. */
+/** Decodes a `catalog/deregister` body. Throws `JsonDecodeError`. */
 export function decodeDeregistration(body: JsonValue): {
   readonly datacenter: string;
   readonly token: string;
@@ -90,47 +93,49 @@ export function decodeDeregistration(body: JsonValue): {
   readonly serviceId: string;
   readonly checkId: string;
 } {
-  const said = decodeJson(deregistration, body);
-  return { datacenter: said.Datacenter, token: said.Token, node: said.Node, serviceId: said.ServiceID, checkId: said.CheckID };
+  const decoded = decodeJson(deregistration, body);
+  return { datacenter: decoded.Datacenter, token: decoded.Token, node: decoded.Node, serviceId: decoded.ServiceID, checkId: decoded.CheckID };
 }
 
-function serviceOf(node: string, said: Decoded<typeof service>): Omit<ServiceInstance, "createIndex" | "modifyIndex"> {
+function toServiceInstance(node: string, decoded: Decoded<typeof service>): Omit<ServiceInstance, "createIndex" | "modifyIndex"> {
   return {
     node,
-    id: said.ID,
-    kind: said.Kind,
-    service: said.Service,
-    tags: said.Tags,
-    address: said.Address,
+    id: decoded.ID,
+    kind: decoded.Kind,
+    service: decoded.Service,
+    tags: decoded.Tags,
+    address: decoded.Address,
     taggedAddresses:
-      said.TaggedAddresses && Object.fromEntries(Object.entries(said.TaggedAddresses).map(([name, at]) => [name, { address: at.Address, port: at.Port }])),
-    meta: said.Meta,
-    port: said.Port,
-    weights: weightsOf(said.Weights),
-    enableTagOverride: said.EnableTagOverride,
-    proxy: said.Proxy,
-    connect: said.Connect,
+      decoded.TaggedAddresses && Object.fromEntries(Object.entries(decoded.TaggedAddresses).map(([name, at]) => [name, { address: at.Address, port: at.Port }])),
+    meta: decoded.Meta,
+    port: decoded.Port,
+    weights: normalizeWeights(decoded.Weights),
+    enableTagOverride: decoded.EnableTagOverride,
+    proxy: decoded.Proxy,
+    connect: decoded.Connect,
   };
 }
 
-/** Weights that may not be stand for none given, as in Consul. */
-export function weightsOf(said: { readonly Passing: number; readonly Warning: number } | undefined): ServiceInstance["weights"] {
-  const weights = said === undefined ? NO_WEIGHTS : { passing: said.Passing, warning: said.Warning };
-  return weightsFault(weights) === undefined ? weights : NO_WEIGHTS;
+/**
+ * Converts decoded weights. As in Consul, missing or invalid weights are replaced by the defaults.
+ */
+export function normalizeWeights(decoded: { readonly Passing: number; readonly Warning: number } | undefined): ServiceInstance["weights"] {
+  const weights = decoded === undefined ? DEFAULT_WEIGHTS : { passing: decoded.Passing, warning: decoded.Warning };
+  return getWeightsError(weights) === undefined ? weights : DEFAULT_WEIGHTS;
 }
 
-function checkOf(said: Decoded<typeof check>): Omit<Check, "createIndex" | "modifyIndex"> {
+function toCheck(decoded: Decoded<typeof check>): Omit<Check, "createIndex" | "modifyIndex"> {
   return {
-    node: said.Node,
-    checkId: said.CheckID,
-    name: said.Name,
-    status: said.Status,
-    notes: said.Notes,
-    output: said.Output,
-    serviceId: said.ServiceID,
-    serviceName: said.ServiceName,
-    serviceTags: said.ServiceTags ?? [],
-    type: said.Type || checkTypeOf(said.Definition),
-    definition: said.Definition,
+    node: decoded.Node,
+    checkId: decoded.CheckID,
+    name: decoded.Name,
+    status: decoded.Status,
+    notes: decoded.Notes,
+    output: decoded.Output,
+    serviceId: decoded.ServiceID,
+    serviceName: decoded.ServiceName,
+    serviceTags: decoded.ServiceTags ?? [],
+    type: decoded.Type || inferCheckType(decoded.Definition),
+    definition: decoded.Definition,
   };
 }

@@ -1,23 +1,23 @@
 import { isJsonArray, isJsonObject, type JsonValue, quoteJson } from "../../lib/util/json.ts";
 import type { Session } from "../session.ts";
-import { decodeJson, durationOf, type Field, index, int64Of, list, mismatch, optional, struct, text } from "./go-struct.ts";
-import { writeList, writeTexts } from "./write.ts";
+import { decodeJson, decodeDuration, type Field, index, toInt64, list, typeMismatchError, optional, struct, text } from "./go-struct.ts";
+import { writeList, writeStringList } from "./write.ts";
 
-/** A session as Consul 1.8.7 prints it. */
+/** Encodes a session as Consul 1.8.7 does. */
 export function writeSession(session: Session): string {
   const serviceChecks =
     session.serviceChecks === undefined
       ? "null"
       : writeList(session.serviceChecks, (check) => `{"ID":${quoteJson(check.id)},"Namespace":${quoteJson(check.namespace)}}`);
-  const checks = session.checks === undefined || session.checks.length === 0 ? "" : `"Checks":${writeTexts(session.checks)},`;
-  return `{"ID":${quoteJson(session.id)},"Name":${quoteJson(session.name)},"Node":${quoteJson(session.node)},"LockDelay":${session.lockDelayNs},"Behavior":${quoteJson(session.behavior)},"TTL":${quoteJson(session.ttl)},"NodeChecks":${writeTexts(session.nodeChecks)},"ServiceChecks":${serviceChecks},${checks}"CreateIndex":${session.createIndex},"ModifyIndex":${session.modifyIndex}}`;
+  const checks = session.checks === undefined || session.checks.length === 0 ? "" : `"Checks":${writeStringList(session.checks)},`;
+  return `{"ID":${quoteJson(session.id)},"Name":${quoteJson(session.name)},"Node":${quoteJson(session.node)},"LockDelay":${session.lockDelayNs},"Behavior":${quoteJson(session.behavior)},"TTL":${quoteJson(session.ttl)},"NodeChecks":${writeStringList(session.nodeChecks)},"ServiceChecks":${serviceChecks},${checks}"CreateIndex":${session.createIndex},"ModifyIndex":${session.modifyIndex}}`;
 }
 
 export function writeSessions(sessions: readonly Session[]): string {
   return writeList(sessions, writeSession);
 }
 
-/** What a body of `session/create` said; `undefined` where it said nothing. */
+/** A decoded `session/create` body. Omitted fields are `undefined`. */
 export interface SessionBody {
   readonly name: string | undefined;
   readonly node: string | undefined;
@@ -29,25 +29,31 @@ export interface SessionBody {
   readonly serviceChecks: Session["serviceChecks"];
 }
 
-/** Nanoseconds. A number below 1000 is seconds; so is a negative one; of other types than text and number Consul takes 0. */
+/**
+ * Decodes a lock delay to nanoseconds. As in Consul, values below 1000 (including negative ones)
+ * are seconds, and types other than string and number decode to 0.
+ */
 const lockDelay: Field<number | undefined> = {
   zero: undefined,
   read(value) {
     if (value === null) return undefined;
-    const given = typeof value === "string" ? durationOf(value) : typeof value === "number" ? int64Of(value) : 0n;
-    return Number(given < 1_000n ? BigInt.asIntN(64, given * 1_000_000_000n) : given);
+    const parsed = typeof value === "string" ? decodeDuration(value) : typeof value === "number" ? toInt64(value) : 0n;
+    return Number(parsed < 1_000n ? BigInt.asIntN(64, parsed * 1_000_000_000n) : parsed);
   },
 };
 
-/** What a session is bound to when nothing else is said. */
+/** The health check that a session depends on by default. */
 const DEFAULT_CHECK = "serfHealth";
 
-/** Left out, the default holds; `null` is an empty list, which takes the default away. Go reads a list into the default: a `null` in its place leaves it. */
+/**
+ * Decodes a list of check IDs. If the field is omitted, the default applies; `null` clears it. Go
+ * decodes into the default list, so a `null` first element keeps the default check.
+ */
 const checkIds: Field<readonly string[] | undefined> = {
   zero: undefined,
-  read(value, place) {
-    const said = list(text, "string").read(value, place) ?? [];
-    return isJsonArray(value) && value[0] === null ? [DEFAULT_CHECK, ...said.slice(1)] : said;
+  read(value, location) {
+    const decoded = list(text, "string").read(value, location) ?? [];
+    return isJsonArray(value) && value[0] === null ? [DEFAULT_CHECK, ...decoded.slice(1)] : decoded;
   },
 };
 const serviceCheck = struct("structs.ServiceCheck", { ID: text, Namespace: text }, { loose: true });
@@ -69,18 +75,21 @@ const sessionBody = struct(
   { loose: true },
 );
 
-/** Reads the body of `session/create`. Unlike elsewhere unknown fields are let pass. Throws `JsonDecodeError`. */
+/**
+ * Decodes a `session/create` body. Unlike most routes, it ignores unknown fields. Throws
+ * `JsonDecodeError`.
+ */
 export function decodeSessionBody(body: JsonValue): SessionBody {
-  if (body !== null && !isJsonObject(body)) throw mismatch(body, { struct: "", path: "" }, "struct { LockDelay interface {}; *structs.Alias }");
-  const said = decodeJson(sessionBody, body);
+  if (body !== null && !isJsonObject(body)) throw typeMismatchError(body, { struct: "", path: "" }, "struct { LockDelay interface {}; *structs.Alias }");
+  const decoded = decodeJson(sessionBody, body);
   return {
-    name: said.Name,
-    node: said.Node,
-    lockDelayNs: said.LockDelay,
-    behavior: said.Behavior,
-    ttl: said.TTL,
-    nodeChecks: said.NodeChecks,
-    checks: said.Checks,
-    serviceChecks: said.ServiceChecks?.map((check) => ({ id: check.ID, namespace: check.Namespace })),
+    name: decoded.Name,
+    node: decoded.Node,
+    lockDelayNs: decoded.LockDelay,
+    behavior: decoded.Behavior,
+    ttl: decoded.TTL,
+    nodeChecks: decoded.NodeChecks,
+    checks: decoded.Checks,
+    serviceChecks: decoded.ServiceChecks?.map((check) => ({ id: check.ID, namespace: check.Namespace })),
   };
 }

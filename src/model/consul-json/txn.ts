@@ -1,14 +1,14 @@
 import { utf8ToByteString } from "../../lib/util/byte-string.ts";
 import { goQuote } from "../../lib/util/go-quote.ts";
 import { isJsonArray, type JsonValue, quoteJson } from "../../lib/util/json.ts";
-import { instanceFault, nodeFault } from "../service-rules.ts";
+import { getServiceInstanceError, getCatalogNodeError } from "../service-rules.ts";
 import type { CatalogVerb, TxnError, TxnOp, TxnResult } from "../txn.ts";
 import { writeNode, writeService } from "./catalog.ts";
 import { txnDefinition, writeCheck } from "./check.ts";
-import { anything, bytes, type Decoded, decodeJson, flag, index, int, list, map, mismatch, optional, struct, text, uint64 } from "./go-struct.ts";
+import { anything, bytes, type Decoded, decodeJson, flag, index, int, list, map, typeMismatchError, optional, struct, text, uint64 } from "./go-struct.ts";
 import { writeKvEntry } from "./kv.ts";
 import { clientProxy } from "./proxy.ts";
-import { weightsOf } from "./registration.ts";
+import { normalizeWeights } from "./registration.ts";
 import { writeList } from "./write.ts";
 
 const kvOp = struct("api.KVTxnOp", { Verb: text, Key: text, Value: bytes, Flags: uint64, Index: index, Session: text, Namespace: text });
@@ -22,7 +22,7 @@ const node = struct("api.Node", {
   CreateIndex: index,
   ModifyIndex: index,
 });
-/** What a mesh is told of a service is checked and then left out. */
+/** Service mesh fields are validated and then dropped. */
 const meshAddress = struct("api.ServiceAddress", { Address: text, Port: int });
 const service = struct("api.AgentService", {
   Kind: text,
@@ -65,12 +65,12 @@ const txnOp = struct("api.TxnOp", {
   Check: optional(struct("api.CheckTxnOp", { Verb: text, Check: check })),
 });
 const txnOps = list(txnOp, "api.TxnOp");
-type Said = Decoded<typeof txnOp>;
+type DecodedTxnOp = Decoded<typeof txnOp>;
 
-/** What a transaction's body asks for. */
+/** A decoded transaction request. */
 export interface TxnBody {
   readonly ops: readonly TxnOp[];
-  /** How many operations the body had, those of no kind included. */
+  /** Number of operations in the request, including empty ones. */
   readonly given: number;
   readonly writes: boolean;
 }
@@ -79,33 +79,33 @@ const KV_WRITES: ReadonlySet<string> = new Set(["set", "delete", "delete-cas", "
 const CATALOG_VERBS: readonly string[] = ["get", "set", "cas", "delete", "delete-cas"] satisfies CatalogVerb[];
 
 /**
- * A body of `/v1/txn`. Operations of no kind are left out; a verb that does not exist is an operation that fails.
- * Throws `JsonDecodeError`.
- * @param datacenter what a node without one gets
+ * Decodes a `/v1/txn` body. Empty operations are dropped, and an unknown verb becomes an operation
+ * that fails. `datacenter` is the default for nodes that do not specify one. Throws
+ * `JsonDecodeError`.
  */
 export function decodeTxn(body: JsonValue, datacenter: string): TxnBody {
-  if (body !== null && !isJsonArray(body)) throw mismatch(body, { struct: "", path: "" }, "api.TxnOps");
-  const said = decodeJson(txnOps, body) ?? [];
-  const ops = said.map((one) => opOf(one, datacenter)).filter((op) => op !== undefined);
-  return { ops, given: said.length, writes: said.some(isWrite) };
+  if (body !== null && !isJsonArray(body)) throw typeMismatchError(body, { struct: "", path: "" }, "api.TxnOps");
+  const decoded = decodeJson(txnOps, body) ?? [];
+  const ops = decoded.map((one) => toTxnOp(one, datacenter)).filter((op) => op !== undefined);
+  return { ops, given: decoded.length, writes: decoded.some(isWrite) };
 }
 
-function isWrite(said: Said): boolean {
-  if (said.KV !== undefined) return KV_WRITES.has(said.KV.Verb);
-  const catalog = said.Node ?? said.Service ?? said.Check;
+function isWrite(decoded: DecodedTxnOp): boolean {
+  if (decoded.KV !== undefined) return KV_WRITES.has(decoded.KV.Verb);
+  const catalog = decoded.Node ?? decoded.Service ?? decoded.Check;
   return catalog !== undefined && catalog.Verb !== "get";
 }
 
-function opOf(said: Said, datacenter: string): TxnOp | undefined {
-  if (said.KV !== undefined) return kvOpOf(said.KV);
-  if (said.Node !== undefined) return nodeOpOf(said.Node, datacenter);
-  if (said.Service !== undefined) return serviceOpOf(said.Service);
-  return said.Check === undefined ? undefined : checkOpOf(said.Check);
+function toTxnOp(decoded: DecodedTxnOp, datacenter: string): TxnOp | undefined {
+  if (decoded.KV !== undefined) return toKvOp(decoded.KV);
+  if (decoded.Node !== undefined) return toNodeOp(decoded.Node, datacenter);
+  if (decoded.Service !== undefined) return toServiceOp(decoded.Service);
+  return decoded.Check === undefined ? undefined : toCheckOp(decoded.Check);
 }
 
-function kvOpOf(said: NonNullable<Said["KV"]>): TxnOp {
-  const key = utf8ToByteString(said.Key);
-  const { Verb: verb, Value: value, Flags: flags, Index: at, Session: session } = said;
+function toKvOp(decoded: NonNullable<DecodedTxnOp["KV"]>): TxnOp {
+  const key = utf8ToByteString(decoded.Key);
+  const { Verb: verb, Value: value, Flags: flags, Index: at, Session: session } = decoded;
   switch (verb) {
     case "set":
       return { kind: "kv", op: { verb, key, value, flags } };
@@ -127,18 +127,19 @@ function kvOpOf(said: NonNullable<Said["KV"]>): TxnOp {
     case "check-session":
       return { kind: "kv", op: { verb, key, session } };
     default:
-      return { kind: "refused", what: said.Key === "" ? "Must provide key" : `unknown KV verb ${goQuote(verb)}` };
+      return { kind: "refused", what: decoded.Key === "" ? "Must provide key" : `unknown KV verb ${goQuote(verb)}` };
   }
 }
 
 function asCatalogVerb(verb: string): CatalogVerb | undefined {
-  return CATALOG_VERBS.includes(verb) ? (verb as CatalogVerb) : undefined; // looked up just now
+  // Safe because of the `includes` check.
+  return CATALOG_VERBS.includes(verb) ? (verb as CatalogVerb) : undefined;
 }
 
-function nodeOpOf(said: NonNullable<Said["Node"]>, datacenter: string): TxnOp {
-  const { Node: given } = said;
-  const verb = asCatalogVerb(said.Verb);
-  if (verb === undefined) return { kind: "refused", what: nodeFault({ id: given.ID, node: given.Node }) ?? `unknown Node verb ${goQuote(said.Verb)}` };
+function toNodeOp(decoded: NonNullable<DecodedTxnOp["Node"]>, datacenter: string): TxnOp {
+  const { Node: given } = decoded;
+  const verb = asCatalogVerb(decoded.Verb);
+  if (verb === undefined) return { kind: "refused", what: getCatalogNodeError({ id: given.ID, node: given.Node }) ?? `unknown Node verb ${goQuote(decoded.Verb)}` };
   return {
     kind: "node",
     verb,
@@ -154,21 +155,24 @@ function nodeOpOf(said: NonNullable<Said["Node"]>, datacenter: string): TxnOp {
   };
 }
 
-/** Kind, proxy and Connect settings and tagged addresses do not get into the catalog this way (seen on 1.8.7). */
-function serviceOpOf(said: NonNullable<Said["Service"]>): TxnOp {
-  const { Service: given } = said;
-  const verb = asCatalogVerb(said.Verb);
+/**
+ * Converts a service operation. As observed in Consul 1.8.7, transactions drop the kind, tagged
+ * addresses, and proxy and Connect settings.
+ */
+function toServiceOp(decoded: NonNullable<DecodedTxnOp["Service"]>): TxnOp {
+  const { Service: given } = decoded;
+  const verb = asCatalogVerb(decoded.Verb);
   if (verb === undefined)
     return {
       kind: "refused",
-      what: instanceFault({ id: given.ID, service: given.Service, address: given.Address }) ?? `unknown Service verb ${goQuote(said.Verb)}`,
+      what: getServiceInstanceError({ id: given.ID, service: given.Service, address: given.Address }) ?? `unknown Service verb ${goQuote(decoded.Verb)}`,
     };
   return {
     kind: "service",
     verb,
     index: given.ModifyIndex,
     service: {
-      node: said.Node,
+      node: decoded.Node,
       id: given.ID,
       kind: "",
       service: given.Service,
@@ -177,7 +181,7 @@ function serviceOpOf(said: NonNullable<Said["Service"]>): TxnOp {
       taggedAddresses: undefined,
       meta: given.Meta,
       port: given.Port,
-      weights: weightsOf(given.Weights),
+      weights: normalizeWeights(given.Weights),
       enableTagOverride: given.EnableTagOverride,
       proxy: undefined,
       connect: undefined,
@@ -185,11 +189,11 @@ function serviceOpOf(said: NonNullable<Said["Service"]>): TxnOp {
   };
 }
 
-/** A `Type` is dropped, as Consul drops it. */
-function checkOpOf(said: NonNullable<Said["Check"]>): TxnOp {
-  const { Check: given } = said;
-  const verb = asCatalogVerb(said.Verb);
-  if (verb === undefined) return { kind: "refused", what: `unknown Check verb ${goQuote(said.Verb)}` };
+/** Converts a check operation. As in Consul, `Type` is dropped. */
+function toCheckOp(decoded: NonNullable<DecodedTxnOp["Check"]>): TxnOp {
+  const { Check: given } = decoded;
+  const verb = asCatalogVerb(decoded.Verb);
+  if (verb === undefined) return { kind: "refused", what: `unknown Check verb ${goQuote(decoded.Verb)}` };
   return {
     kind: "check",
     verb,
@@ -210,7 +214,7 @@ function checkOpOf(said: NonNullable<Said["Check"]>): TxnOp {
   };
 }
 
-/** `{"KV":…}` and so on, as they stand in `Results`. */
+/** Encodes the `Results` array, whose items have the form `{"KV":…}`, `{"Node":…}` and so on. */
 export function writeTxnResults(results: readonly TxnResult[]): string {
   return writeList(results, writeTxnResult);
 }

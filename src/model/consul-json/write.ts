@@ -1,12 +1,12 @@
 import { quoteJson } from "../../lib/util/json.ts";
 
-/** `null` for a list that is not there, as Go prints a nil slice. */
-export function writeTexts(texts: readonly string[] | undefined): string {
+/** Encodes a list of strings. `undefined` becomes `null`, like a nil slice in Go. */
+export function writeStringList(texts: readonly string[] | undefined): string {
   return texts === undefined ? "null" : `[${texts.map(quoteJson).join(",")}]`;
 }
 
-/** A map of texts with its names in Go's order; `null` when it is not there. */
-export function writeTextMap(map: Readonly<Record<string, string>> | undefined): string {
+/** Encodes a string map with sorted keys, as Go does. `undefined` becomes `null`. */
+export function writeStringMap(map: Readonly<Record<string, string>> | undefined): string {
   return writeMap(map, quoteJson);
 }
 

@@ -1,4 +1,4 @@
-import { numberOfDigits } from "../../lib/util/digits.ts";
+import { parseBoundedDigits } from "../../lib/util/digits.ts";
 import { goQuote } from "../../lib/util/go-quote.ts";
 
 const INT64_MAX = (1n << 63n) - 1n;
@@ -15,7 +15,7 @@ export function parseFilterInteger(text: string): number | { readonly fault: str
   const [, sign, hex, binary, octal, decimal] = match;
   const digits = (hex ?? binary ?? octal ?? decimal ?? "").replaceAll("_", "");
   const base = hex !== undefined ? "0x" : binary !== undefined ? "0b" : octal !== undefined ? "0o" : "";
-  const size = base === "" ? numberOfDigits(digits) : BigInt(base + digits);
+  const size = base === "" ? parseBoundedDigits(digits) : BigInt(base + digits);
   if (size > (sign === "-" ? INT64_MAX + 1n : INT64_MAX)) return { fault: `strconv.ParseInt: parsing ${goQuote(text)}: value out of range` };
   return Number(sign === "-" ? -size : size);
 }

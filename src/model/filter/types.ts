@@ -34,7 +34,7 @@ export const stringType: FilterType<string> = {
     if (operator === "Not In") return (actual) => !actual.includes(value);
     if (operator !== "Matches" && operator !== "Not Matches") throw invalidOperatorError(match);
     const pattern = LinearPattern.parse(value);
-    if (pattern === undefined) throw new FilterError(`Failed to compile regular expression ${goQuote(value)}: ${LinearPattern.fault(value) ?? "too large"}`);
+    if (pattern === undefined) throw new FilterError(`Failed to compile regular expression ${goQuote(value)}: ${LinearPattern.validate(value) ?? "too large"}`);
     return operator === "Matches" ? (actual) => pattern.test(actual) : (actual) => !pattern.test(actual);
   },
 };

@@ -1,49 +1,55 @@
 import type { ClusterRow, ConfigRow, NetworkRow, NodeDescription, NodeRole, SecretRow, TaskRow, TaskStatus } from "./rows.ts";
 
-/** A request of Docker's Engine API that concerns the cluster, as any agent hands it to the leader. */
+/** A cluster-level Docker Engine API request, which an agent forwards to the leader. */
 export interface EngineRequest {
   readonly method: string;
-  /** Without the version, such as `/services/create`. */
+  /** The path without the version prefix, such as `/services/create`. */
   readonly path: string;
-  /** Without its question mark. */
+  /** The query string without the leading question mark. */
   readonly query: string;
-  /** Of the API, such as `1.41`. */
+  /** The API version, such as `1.41`. */
   readonly version: string;
-  /** Parsed, `undefined` when there was none. */
+  /** The parsed body, or `undefined` if there is none. */
   readonly body: unknown;
-  /** Swarm id of the node that was asked. */
+  /** Swarm ID of the node that received the request. */
   readonly node: string;
   /** `X-Registry-Auth`, if any. */
   readonly registryAuth: string;
-  /** A long list may be answered with the bytes of its JSON. */
+  /** Allows the leader to return a long list as pre-encoded JSON bytes. */
   readonly acceptsBytes?: boolean | undefined;
 }
 export interface EngineResponse {
   readonly status: number;
-  /** `undefined`: no body. A `Uint8Array` is JSON already. */
+  /** The response body, or `undefined` for none. A `Uint8Array` holds pre-encoded JSON. */
   readonly body: unknown;
 }
 
 export interface AssignedNode {
   readonly id: string;
-  /** What it shall be. */
+  /** The desired role. */
   readonly role: NodeRole;
-  /** What it was when the cluster last looked. Where the two differ, the node is to change. */
+  /** The role that the cluster last observed. If it differs from `role`, the node must switch. */
   readonly observedRole: NodeRole;
   readonly availability: string;
 }
 
-/** What a node has to run, and what it needs for that. */
+/** The tasks that a node must run, and their dependencies. */
 export interface Assignments {
-  /** `undefined`: the cluster does not know this node (any more). */
+  /** `undefined` if the node is not, or is no longer, in the cluster. */
   readonly node: AssignedNode | undefined;
   readonly tasks: readonly TaskRow[];
   readonly secrets: readonly SecretRow[];
   readonly configs: readonly ConfigRow[];
   readonly networks: readonly NetworkRow[];
-  /** Where only changes were asked for: rows that belong to the lists above and are as they were, by id and `modifyIndex`. */
+  /**
+   * In a changes-only response, the ID and `modifyIndex` of each row that is omitted from the lists
+   * above because it is unchanged.
+   */
   readonly unchanged?: "all" | readonly (readonly [id: string, modifyIndex: number])[];
-  /** What has become of the tasks since an index. A server that sends it leaves `tasks` empty, and lists only the other rows that the node lacks. */
+  /**
+   * Task changes since an index. If set, `tasks` is empty and the other lists contain only the rows
+   * that the node lacks.
+   */
   readonly delta?: AssignmentDelta;
 }
 
@@ -52,84 +58,96 @@ export const NO_ASSIGNMENTS: Assignments = { node: undefined, tasks: [], secrets
 
 export interface AssignmentDelta {
   readonly since: number;
-  /** New ones, and those of which something else is wanted. A status that the node has reported is no change. */
+  /**
+   * New tasks and tasks whose desired state changed. A status that the node itself reported does
+   * not count as a change.
+   */
   readonly tasks: readonly TaskRow[];
   readonly removed: readonly string[];
-  /** How long to wait before asking again. Above 0 only while thousands of tasks change. */
+  /** Delay before the next request. Non-zero only while thousands of tasks are changing. */
   readonly pauseMs: number;
 }
 
-/** The networks of a node's tasks, and who can be reached there. */
+/** The networks of a node's tasks, and the endpoints that are reachable on them. */
 export interface NodeNetworks {
-  /** UDP port at which nodes take each other's packets. */
+  /** UDP port for overlay traffic between nodes. */
   readonly dataPathPort: number;
-  /** The nodes named below, by their ids. */
+  /** The nodes referenced in `networks`, keyed by ID. */
   readonly nodes: Readonly<Record<string, { readonly address: string; readonly tunnelKey: string }>>;
   readonly networks: readonly {
     readonly network: NetworkRow;
-    /** By node: of each of its tasks there the addresses, without prefix lengths and with a blank between them. */
+    /**
+     * Task addresses by node. Each item holds one task's addresses, separated by spaces and without
+     * prefix lengths.
+     */
     readonly members: Readonly<Record<string, readonly string[]>>;
   }[];
-  /** Those that any node may attach containers to by hand. */
+  /** Networks to which any node may attach standalone containers. */
   readonly attachable: readonly NetworkRow[];
 }
 
-/** What the kernel of a node has of a network. */
+/** The state of a network as programmed in a node's kernel. */
 export interface ProgrammedNetwork {
-  /** Containers of other nodes: by the address of each, that of its node. */
+  /** Maps the address of each remote container to the address of its node. */
   readonly addresses: Readonly<Record<string, string>>;
-  /** By the address of a service, those of the tasks that it leads to. */
+  /** Maps each service's virtual IP to the addresses of its backend tasks. */
   readonly virtualIps: Readonly<Record<string, readonly string[]>>;
 }
 
-/** What an agent tells of itself and its tasks; parts that are missing have not changed. */
+/** An agent's report on its node and tasks. Omitted fields are unchanged. */
 export interface NodeReport {
   readonly nodeId: string;
   readonly description?: NodeDescription | undefined;
   readonly tunnelKey?: string | undefined;
   readonly issuer?: string | undefined;
-  /** It is about to leave the cluster, and goes on with its tasks until others have taken them over. */
+  /**
+   * The node is about to leave the cluster, and keeps running its tasks until other nodes take them
+   * over.
+   */
   readonly leaving?: boolean | undefined;
   /** The agent is about to stop, and its tasks keep running. Older leaders ignore this. */
   readonly stopping?: boolean | undefined;
   readonly statuses: readonly { readonly taskId: string; readonly status: TaskStatus }[];
 }
 
-/** An agent that wants to be a node: a newcomer with the secret of its join token, or one that is in the cluster already. */
-export interface Admission {
-  /** Empty: the agent is a member of the cluster, which is proof enough. */
+/**
+ * An agent's request to become a swarm node. It is either a joining node with a join token secret
+ * or an existing cluster member.
+ */
+export interface NodeAdmissionRequest {
+  /** The join token secret. Empty for an existing cluster member, which needs no further proof. */
   readonly secret: string;
   readonly agentName: string;
   readonly agentId: string;
-  /** IP address that other nodes reach it by. */
+  /** The IP address that other nodes use to reach the agent. */
   readonly address: string;
-  /** `ip:port` at which it takes newcomers in; empty for workers. */
+  /** The `ip:port` on which a manager accepts join requests. Empty for workers. */
   readonly managerAddress: string;
   readonly availability: "active" | "pause" | "drain";
 }
-export interface Admitted {
+export interface NodeAdmissionResult {
   readonly nodeId: string;
   readonly role: NodeRole;
   readonly cluster: Pick<ClusterRow, "id">;
   readonly datacenter: string;
-  /** All managers, with the address at which each takes newcomers in. */
+  /** All managers, with the addresses on which they accept join requests. */
   readonly managers: readonly { readonly nodeId: string; readonly address: string }[];
-  /** For a newcomer, where the cluster has access control. */
+  /** Credentials for a joining node, if ACLs are enabled. */
   readonly access?: NodeAccess;
 }
 
-/** An agent's own access token, and the rules that it goes by. */
+/** An agent's ACL token and the cluster's ACL settings. */
 export interface NodeAccess {
   readonly secretId: string;
-  /** The join token that counted when it was made, as `Swarm.JoinVersion` names it. */
+  /** The join token version when this token was issued, as returned by `Swarm.JoinVersion`. */
   readonly joinVersion: string;
   readonly defaultPolicy: "allow" | "deny";
   readonly needsKeyList: boolean;
-  /** Missing: no. */
+  /** Defaults to false. */
   readonly needsHost?: boolean;
 }
 
-/** An object of the cluster that was made, changed or removed, as Docker's events tell it. */
+/** A Docker event for the creation, update or removal of a cluster object. */
 export interface ClusterEvent {
   readonly type: "service" | "node" | "secret" | "config" | "network";
   readonly action: "create" | "update" | "remove";

@@ -1,62 +1,71 @@
 import { joinBounded, TemplateBudget } from "../../lib/template/budget.ts";
-import { fillTemplate } from "../../lib/template/run.ts";
+import { executeTemplate } from "../../lib/template/run.ts";
 import { parseTemplate } from "../../lib/template/syntax.ts";
 import type { TemplateFunction, TemplateValue } from "../../lib/template/values.ts";
-import { BadRequestError, messageOf } from "../../lib/util/errors.ts";
+import { BadRequestError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { TaskRow } from "./rows.ts";
 import type { ContainerSpec, Labels, Mount } from "./spec.ts";
 
 /** Characters that all templates of one container may process together. Linux limits a process's environment to about half of this. */
 const MAX_SPEC_EXPANSION_LENGTH = 4 * 1024 * 1024;
 
-/** What templates in a service's specification may name. Docker docs, create services using templates. */
+/** The values available to templates in a service spec, as documented by Docker. */
 export interface ExpansionContext {
   readonly service: { readonly id: string; readonly name: string; readonly labels: Labels };
   readonly node: { readonly id: string; readonly hostname: string; readonly architecture: string; readonly os: string };
   readonly task: Pick<TaskRow, "id" | "slot">;
 }
 
-/** Secrets and configs that a template may quote, by the name of their file. */
+/**
+ * The context for a templated secret or config. It can reference other secrets and configs by their
+ * target file name.
+ */
 export interface PayloadContext extends ExpansionContext {
   readonly env: readonly string[];
   readonly secrets: ReadonlyMap<string, string>;
   readonly configs: ReadonlyMap<string, string>;
 }
 
-/** Name of a task, and of its container: `service.slot.taskID`, of a global service `service.nodeID.taskID`. */
+/**
+ * Returns the name of a task and its container: `service.slot.taskID`, or `service.nodeID.taskID`
+ * for a global service.
+ */
 export function taskName({ serviceName, slot, nodeId, id }: Pick<TaskRow, "serviceName" | "slot" | "nodeId" | "id">): string {
   return `${serviceName}.${slot === 0 ? nodeId : slot}.${id}`;
 }
 
-/** Fills in the templates of host name, environment and mounts. Throws `bad-request` in Swarm's words. */
+/**
+ * Expands the templates in the host name, environment and mounts. Throws `bad-request` with Swarm's
+ * error message.
+ */
 export function expandContainerSpec(spec: ContainerSpec, context: ExpansionContext): ContainerSpec {
   const budget = new TemplateBudget(MAX_SPEC_EXPANSION_LENGTH);
-  const fill = (text: string): string => (text.includes("{{") ? fillTemplate(parseTemplate("expansion", text), dataOf(context), FUNCTIONS, budget) : text);
+  const expand = (text: string): string => (text.includes("{{") ? executeTemplate(parseTemplate("expansion", text), buildTemplateData(context), FUNCTIONS, budget) : text);
   const { Hostname: hostname, Env: env, Mounts: mounts } = spec;
   return {
     ...spec,
-    ...(hostname === undefined ? {} : { Hostname: explained("expanding hostname failed", () => fill(hostname)) }),
-    ...(env === undefined ? {} : { Env: explained("expanding env failed", () => env.map((line) => expandedLine(line, fill))) }),
-    ...(mounts === undefined ? {} : { Mounts: explained("expanding mounts failed", () => mounts.map((mount) => expandedMount(mount, fill))) }),
+    ...(hostname === undefined ? {} : { Hostname: withErrorContext("expanding hostname failed", () => expand(hostname)) }),
+    ...(env === undefined ? {} : { Env: withErrorContext("expanding env failed", () => env.map((line) => expandEnvLine(line, expand))) }),
+    ...(mounts === undefined ? {} : { Mounts: withErrorContext("expanding mounts failed", () => mounts.map((mount) => expandMount(mount, expand))) }),
   };
 }
 
-/** Fills in a secret or config that is a template itself. Throws `bad-request`. */
+/** Expands a templated secret or config. Throws `bad-request` if the template is invalid. */
 export function expandPayload(payload: string, context: PayloadContext): string {
   const env = new Map(context.env.map((line) => line.split(/=(.*)/s).slice(0, 2) as [string, string]));
   const functions = new Map<string, TemplateFunction>([
     ...FUNCTIONS,
     ["env", (name) => env.get(String(name)) ?? ""],
-    ["secret", (name) => quoted(context.secrets, "secret", String(name))],
-    ["config", (name) => quoted(context.configs, "config", String(name))],
+    ["secret", (name) => lookupPayload(context.secrets, "secret", String(name))],
+    ["config", (name) => lookupPayload(context.configs, "config", String(name))],
   ]);
-  return explained("", () => fillTemplate(parseTemplate("expansion", payload), dataOf(context, "*template.PayloadContext"), functions));
+  return withErrorContext("", () => executeTemplate(parseTemplate("expansion", payload), buildTemplateData(context, "*template.PayloadContext"), functions));
 }
 
-/** The separator comes first. */
+/** Template functions. `join` takes the separator as its first argument. */
 const FUNCTIONS: ReadonlyMap<string, TemplateFunction> = new Map([["join", (separator, ...parts) => joinBounded(parts, String(separator), String)]]);
 
-function dataOf({ service, node, task }: ExpansionContext, type = "*template.Context"): TemplateValue {
+function buildTemplateData({ service, node, task }: ExpansionContext, type = "*template.Context"): TemplateValue {
   const slot = task.slot === 0 ? node.id : String(task.slot);
   return {
     [Symbol.toStringTag]: type,
@@ -66,25 +75,25 @@ function dataOf({ service, node, task }: ExpansionContext, type = "*template.Con
   };
 }
 
-function quoted(payloads: ReadonlyMap<string, string>, kind: string, name: string): string {
+function lookupPayload(payloads: ReadonlyMap<string, string>, kind: string, name: string): string {
   const payload = payloads.get(name);
   if (payload === undefined) throw new Error(`${kind} target ${name} not found`);
   return payload;
 }
 
-function expandedLine(line: string, fill: (text: string) => string): string {
+function expandEnvLine(line: string, expand: (text: string) => string): string {
   const at = line.indexOf("=");
   if (at < 0) return line;
-  return explained(`expanding env ${JSON.stringify(line)}`, () => line.slice(0, at + 1) + fill(line.slice(at + 1)));
+  return withErrorContext(`expanding env ${JSON.stringify(line)}`, () => line.slice(0, at + 1) + expand(line.slice(at + 1)));
 }
 
-function expandedMount(mount: Mount, fill: (text: string) => string): Mount {
+function expandMount(mount: Mount, expand: (text: string) => string): Mount {
   const { Source: source, VolumeOptions: volume } = mount;
-  const labels = (all: Labels): Labels => Object.fromEntries(Object.entries(all).map(([name, value]) => [name, fill(value)]));
+  const labels = (all: Labels): Labels => Object.fromEntries(Object.entries(all).map(([name, value]) => [name, expand(value)]));
   const driver = volume?.DriverConfig;
   return {
     ...mount,
-    ...(source === undefined ? {} : { Source: fill(source) }),
+    ...(source === undefined ? {} : { Source: expand(source) }),
     ...(volume === undefined
       ? {}
       : {
@@ -97,10 +106,10 @@ function expandedMount(mount: Mount, fill: (text: string) => string): Mount {
   };
 }
 
-function explained<T>(what: string, run: () => T): T {
+function withErrorContext<T>(prefix: string, run: () => T): T {
   try {
     return run();
   } catch (error) {
-    throw new BadRequestError(what === "" ? messageOf(error) : `${what}: ${messageOf(error)}`, { cause: error });
+    throw new BadRequestError(prefix === "" ? getErrorMessage(error) : `${prefix}: ${getErrorMessage(error)}`, { cause: error });
   }
 }

@@ -1,15 +1,18 @@
 import type { TaskReasonBy, TaskState } from "./rows.ts";
 
-/** Why tasks are where they are, or where a port of a service leads: what `GET /swarm/why` answers. */
+/**
+ * The response of `GET /swarm/why`, which explains task placement or the routing of a service's
+ * port.
+ */
 export interface Explanation {
   readonly kind: "service" | "task" | "node" | "port";
-  /** Of a port, that of its service. */
+  /** For a port, this is the ID of its service. */
   readonly id: string;
   readonly name: string;
-  /** How it stands as a whole. */
+  /** A summary of the overall status. */
   readonly summary: string;
   readonly tasks: readonly ExplainedTask[];
-  /** How many tasks more there are. */
+  /** Number of tasks omitted from the list. */
   readonly omitted: number;
   /** For a service: set while its update is paused after its canaries. */
   readonly awaitsPromotion?: boolean;
@@ -17,29 +20,29 @@ export interface Explanation {
 
 export interface ExplainedTask {
   readonly id: string;
-  /** Such as `web.1`. */
+  /** The short task name, such as `web.1`. */
   readonly name: string;
-  /** Host name; empty: it has no node. */
+  /** Host name of the task's node, or empty if it is unassigned. */
   readonly node: string;
   readonly state: TaskState;
   readonly desiredState: TaskState;
-  /** What became of it, and why. */
+  /** Describes what happened to the task and why. */
   readonly text: string;
-  /** As Docker shows it in the column ERROR. */
+  /** The text that Docker shows in the ERROR column. */
   readonly error: string;
-  /** Who or what decided that, when, and on which index of the store; missing where it was not noted. */
+  /** The source, time and store index of the decision, if they were recorded. */
   readonly by?: TaskReasonBy;
   readonly at?: number;
   readonly index?: number;
-  /** Of a task without a node: how many nodes each filter leaves out, and what would make it fit. */
+  /** For an unassigned task: the number of nodes that each filter excluded, and suggested fixes. */
   readonly excluded: Readonly<Record<string, number>>;
   readonly remedies: readonly string[];
 }
 
-/** What rebalancing moves: the answer of `/swarm/rebalance`. */
+/** The response of `/swarm/rebalance`, which lists the tasks to move. */
 export interface RebalancePlan {
   readonly moves: readonly { readonly service: string; readonly task: string; readonly from: string; readonly to: string }[];
-  /** Services whose tasks stay, and why. */
+  /** Services whose tasks are not moved, with the reason. */
   readonly fixed: readonly { readonly service: string; readonly because: string }[];
 }
 

@@ -6,7 +6,7 @@ export function isSwarmId(text: string): boolean {
   return text.length === LENGTH && /^[0-9a-z]+$/.test(text);
 }
 
-/** A new id for a row of the orchestrator: 25 characters of base 36, as Docker's own are. */
+/** Generates an ID for an orchestrator object: 25 base-36 characters, like Docker's. */
 export function newSwarmId(random: { int(below: number): number }, prefix = ""): string {
   const characters = [...prefix];
   while (characters.length < LENGTH) characters.push(DIGITS.charAt(random.int(DIGITS.length)));

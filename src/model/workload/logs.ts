@@ -1,42 +1,42 @@
-/** Which of its output a task is to tell. */
+/** Selects which of a task's log lines to return. */
 export interface TaskLogOptions {
   readonly stdout: boolean;
   readonly stderr: boolean;
-  /** So many lines at most of what there is; -1: all. */
+  /** Maximum number of existing lines to return, or -1 for all. */
   readonly tail: number;
-  /** Milliseconds since 1970. */
+  /** Start of the time range, in Unix milliseconds. */
   readonly sinceMs: number;
-  /** 0: no end. */
+  /** End of the time range, or 0 for no end. */
   readonly untilMs: number;
-  /** Also what is still to come. */
+  /** Continues to stream new lines. */
   readonly follow: boolean;
 }
 
 export interface LogLine {
   readonly stream: "stdout" | "stderr";
-  /** When it came, milliseconds since 1970. */
+  /** When the line was received, in Unix milliseconds. */
   readonly at: number;
-  /** Without its line end. */
+  /** The line without its trailing newline. */
   readonly text: Uint8Array;
 }
 
-/** Some lines of a task, the oldest first, on their way to whoever asked for them. */
-export interface LogPiece {
+/** A batch of one task's log lines, oldest first, sent to a log reader. */
+export interface TaskLogChunk {
   readonly taskId: string;
   readonly lines: readonly LogLine[];
-  /** Nothing more comes of this task. */
+  /** True for the task's final chunk. */
   readonly isLast: boolean;
-  /** Why its output cannot be read; empty: it can. */
+  /** Why the logs cannot be read, or empty on success. */
   readonly fault: string;
 }
 
-/** Whose output is asked for. */
+/** The service or task whose logs are requested. */
 export type LogSource = { readonly serviceId: string } | { readonly taskId: string };
 
-/** What comes while the output of tasks is gathered from all nodes. */
+/** An event in the stream of task logs collected from all nodes. */
 export type TaskLogs =
   | { readonly kind: "lines"; readonly taskId: string; readonly lines: readonly LogLine[] }
-  /** The output of this task cannot be read, or not on. */
+  /** Reading this task's logs failed, either at the start or partway through. */
   | { readonly kind: "fault"; readonly taskId: string; readonly fault: string }
-  /** These nodes do not answer: what their tasks have written is missing. */
+  /** These nodes did not respond, so their tasks' logs are missing. */
   | { readonly kind: "missing"; readonly nodes: readonly { readonly id: string; readonly name: string }[] };

@@ -1,4 +1,6 @@
-/** The image name that asks for a plain process, also with the tag that the docker command line adds. */
+/**
+ * The image name that selects a plain process, with and without the tag that the Docker CLI adds.
+ */
 const PROCESS_IMAGES = new Set(["process", "process:latest"]);
 
 export function isProcessImage(image: string): boolean {

@@ -1,77 +1,87 @@
-import type { ChangeOf, ObjectRow, Written } from "../changes.ts";
+import type { ChangeOf, ObjectRow, BatchWriteResult } from "../changes.ts";
 import type { ConfigSpec, EndpointSpec, GenericResource, Labels, NodeSpec, PortConfig, SecretSpec, ServiceSpec, SwarmSpec, TaskSpec } from "./spec.ts";
 
 /**
- * The orchestrator's objects as the replicated store holds them. Whatever it knows stands here and nowhere else, so a new leader continues where the old one
- * stopped. Ids are 25 characters of base 36; times are milliseconds since 1970.
+ * Base type of the orchestrator's objects in the replicated store. They hold all of its state, so a
+ * new leader resumes where the previous one stopped. IDs are 25 base-36 characters, and times are
+ * Unix milliseconds.
  */
 type Row = ObjectRow;
 
-/** One row, with the id of the cluster. */
+/** The singleton cluster row. Its ID is the cluster ID. */
 export interface ClusterRow extends Row {
   readonly spec: SwarmSpec;
   /** The secret parts of the join tokens. */
   readonly joinSecrets: { readonly worker: string; readonly manager: string };
-  /** Certificate and key (PEM) of the authority that all nodes trust. */
+  /** Certificate and key (PEM) of the CA that all nodes trust. */
   readonly authority: { readonly certificate: string; readonly key: string };
-  /** Of clusters whose authority was last rotated when agents did not follow: the authority of the certificates that agents show each other. */
+  /**
+   * The CA that signs agent certificates. Set only in clusters whose last CA rotation did not
+   * include agent certificates.
+   */
   readonly agentAuthority?: ClusterRow["authority"];
-  /** While agents get certificates of another authority than before. */
-  readonly rotation?: AuthorityRotation;
+  /** Set while agents are migrating to certificates from a new CA. */
+  readonly rotation?: CaRotationState;
   readonly defaultAddressPools: readonly string[];
   readonly subnetSize: number;
   readonly dataPathPort: number;
-  /** Base64 of the key that unlocks managers; empty while autolock is off. */
+  /** The base64 key that unlocks managers, or empty if autolock is disabled. */
   readonly unlockKey: string;
-  /** Agents whose nodes were removed, by their ids, with the time: they are no nodes again until they join with a token. */
+  /** Removal times by agent ID. These agents must join with a token to become nodes again. */
   readonly removedAgents?: Readonly<Record<string, number>>;
-  /** Where the volumes of removed services are, newest first. */
+  /** Volume locations of removed services, newest first. */
   readonly retainedBindings?: readonly RetainedBindings[];
   /** Only root and the agent's user on a manager, or an ACL token, may administer the cluster. */
   readonly restricted?: boolean;
 }
 
-export interface AuthorityRotation {
-  /** Certificate of the authority before. It is believed until no node shows a certificate of it. */
+export interface CaRotationState {
+  /**
+   * Certificate of the previous CA, which stays trusted until no node presents a certificate that
+   * it issued.
+   */
   readonly former: string;
-  /** The present authority, certified by the one before. */
+  /** Certificate of the current CA, cross-signed by the previous one. */
   readonly crossSigned: string;
 }
 
-/** Certificates of all authorities that agents believe, the one that signs first. */
-export function trustedAuthorities(cluster: ClusterRow): readonly string[] {
-  return [agentAuthorityOf(cluster).certificate, ...(cluster.rotation === undefined ? [] : [cluster.rotation.former])];
+/** Returns the certificates of all CAs that agents trust, with the signing CA first. */
+export function getTrustedCaCertificates(cluster: ClusterRow): readonly string[] {
+  return [getAgentCa(cluster).certificate, ...(cluster.rotation === undefined ? [] : [cluster.rotation.former])];
 }
 
-/** The authority of the certificates that agents show each other. */
-export function agentAuthorityOf({ authority, agentAuthority }: ClusterRow): ClusterRow["authority"] {
+/** Returns the CA that signs the certificates used between agents. */
+export function getAgentCa({ authority, agentAuthority }: ClusterRow): ClusterRow["authority"] {
   return agentAuthority ?? authority;
 }
 
 export type NodeRole = "worker" | "manager";
 export type NodeState = "unknown" | "down" | "ready" | "disconnected";
 /**
- * `leaving`: the node is handing over its tasks. `left`: it is no member any more. `stopped`: its
- * agent was stopped in an orderly way and is expected back.
+ * `leaving`: the node is handing over its tasks. `left`: it is no longer a member. `stopped`: its
+ * agent was shut down gracefully and is expected to return.
  */
 export type NodeStatusCode = "leaving" | "left" | "stopped";
 
 export interface NodeRow extends Row {
   readonly spec: NodeSpec;
-  /** `modifyIndex` that the last change by a user was made on; see `ServiceRow`. */
+  /** The `modifyIndex` that the last user change was based on; see `ServiceRow`. */
   readonly changedOn?: number;
-  /** The agent's name and id: how gossip and catalog know it. */
+  /** The agent's name and ID in gossip and the catalog. */
   readonly agentName: string;
   readonly agentId: string;
-  /** What its agent is; `spec.Role` is what it shall be. */
+  /** The agent's current role. `spec.Role` is the desired role. */
   readonly observedRole?: NodeRole;
-  /** Of a manager: `ip:port` at which it takes newcomers in. */
+  /** The `ip:port` on which a manager accepts join requests. */
   readonly managerAddress?: string;
-  /** Public key, in base 64, by which its end of encrypted networks is known; missing: it has none. */
+  /** The node's base64 public key for encrypted networks, if it has one. */
   readonly tunnelKey?: string;
-  /** Digest of the authority of the certificate that its agent shows others; missing: it has none of the cluster's. */
+  /**
+   * Digest of the CA that issued the agent's certificate. Absent if the agent has no cluster-issued
+   * certificate.
+   */
   readonly issuer?: string;
-  /** What the agent says of itself; `undefined` until it has. */
+  /** The agent's self-reported description, or `undefined` before its first report. */
   readonly description: NodeDescription | undefined;
   readonly status: { readonly state: NodeState; readonly message: string; readonly address: string; readonly code?: NodeStatusCode };
 }
@@ -113,21 +123,30 @@ export interface NodeDescription {
 
 export interface ServiceRow extends Row {
   readonly spec: ServiceSpec;
-  /** Number of this version of `spec`, from 1, greater with each change: tasks carry that of the one they were made of. */
+  /**
+   * Version number of `spec`, starting at 1 and increasing with each change. Each task records the
+   * version that it was created from.
+   */
   readonly specIndex: number;
-  /** `modifyIndex` that the last change by a user was made on: whoever read the service later has seen that change. */
+  /**
+   * The `modifyIndex` that the last user change was based on. A client that read a later version
+   * has seen that change.
+   */
   readonly changedOn?: number;
   readonly previousSpec: ServiceSpec | undefined;
   readonly previousSpecIndex: number | undefined;
   readonly endpoint: ServiceEndpoint;
   readonly updateStatus: UpdateStatus | undefined;
-  /** Of jobs: the run that is asked for, and when it was. */
+  /** For a job: the requested run and its start time. */
   readonly job: JobRun | undefined;
-  /** Earlier specifications, newest first, each with the number it is returned to by. Scaling makes no version. */
+  /**
+   * Previous specs, newest first, each with the version number used for rollback. Scaling does not
+   * create a version.
+   */
   readonly versions: readonly ServiceVersion[];
-  /** When a user asked for its tasks to be spread anew; missing: nobody has, or it is done. */
+  /** When a user requested a rebalance. Absent if none is pending. */
   readonly rebalanceAt?: number | undefined;
-  /** `specIndex` of the version that may go on after its canaries. */
+  /** The `specIndex` of the version that was promoted past its canaries. */
   readonly promotedIndex?: number;
   /** By slot number. Entries outlive their slots, so that scaling up returns to the data. */
   readonly volumeBindings?: Readonly<Record<string, VolumeBinding>>;
@@ -162,20 +181,23 @@ export interface RetainedBindings {
 }
 
 export interface JobRun {
-  /** From 0, greater with each run. */
+  /** Run number, starting at 0. */
   readonly iteration: number;
   readonly startedAt: number;
-  /** Of a scheduled job: when the last run was due that was left out, as the one before it went on. */
+  /**
+   * For a scheduled job: the due time of the last run that was skipped because the previous one was
+   * still active.
+   */
   readonly skippedAt?: number;
   /** The number of completions of this run, if the spec was edited without starting a new run. */
   readonly completions?: number;
 }
 
-/** What the allocator gave. */
+/** The ports and virtual IPs that the allocator assigned to a service. */
 export interface ServiceEndpoint {
   readonly spec: EndpointSpec;
   readonly ports: readonly PortConfig[];
-  /** `address` with its prefix length. */
+  /** Each `address` includes its prefix length. */
   readonly virtualIps: readonly { readonly networkId: string; readonly address: string }[];
 }
 
@@ -188,7 +210,7 @@ export interface UpdateStatus {
   readonly awaitsPromotion?: boolean;
 }
 
-/** In the order in which a task passes through them; the observed state never goes back. */
+/** Task states in lifecycle order. The observed state never moves backward. */
 export const TASK_STATES = [
   "new",
   "allocated",
@@ -210,38 +232,45 @@ export type TaskState = (typeof TASK_STATES)[number];
 
 export interface TaskRow extends Row {
   readonly serviceId: string;
-  /** Number of the replica, from 1; 0 for a task of a global service. */
+  /** Replica number, starting at 1. It is 0 for a task of a global service. */
   readonly slot: number;
-  /** Empty until the scheduler has chosen. */
+  /** Empty until the scheduler assigns a node. */
   readonly nodeId: string;
   readonly spec: TaskSpec;
-  /** Name and labels of the service when the task was made. */
+  /** The service's name and labels when the task was created. */
   readonly serviceName: string;
   readonly serviceLabels: Labels;
-  /** `ServiceRow.specIndex` of the specification it was made of. */
+  /** The `ServiceRow.specIndex` that the task was created from. */
   readonly specIndex: number;
   readonly desiredState: TaskState;
   readonly status: TaskStatus;
   readonly networks: readonly TaskNetwork[];
-  /** As allocated to the service: the runner needs those of `PublishMode` `host`. */
+  /** The ports allocated to the service. The runner needs those with `PublishMode` `host`. */
   readonly ports: readonly PortConfig[];
   readonly genericResources: readonly GenericResource[];
   readonly jobIteration: number | undefined;
-  /** Not to be started before this time: a restart that has to wait. */
+  /** Earliest start time, used for delayed restarts. */
   readonly notBefore: number | undefined;
-  /** Why it is where it is: what `why` tells. */
+  /** The latest decision about the task, as reported by `why`. */
   readonly reason: TaskReason | undefined;
-  /** Of those before it in its slot that were made of the same specification; missing: there was none. */
+  /**
+   * Restart history of earlier tasks in this slot with the same spec. Absent if there were none.
+   */
   readonly restarts?: TaskRestarts;
 }
 
 export interface TaskRestarts {
   readonly count: number;
-  /** When the last of them were, milliseconds since 1970, the newest first. */
+  /** Times of the most recent restarts in Unix milliseconds, newest first. */
   readonly times: readonly number[];
-  /** When the last of them ended that did so sooner after its start than an update allows; missing: none did. */
+  /**
+   * When a task last exited within the update's monitoring period after its start. Absent if none
+   * did.
+   */
   readonly earlyAt?: number;
-  /** How many ended soon after their start, one after the other; missing: the last one did not. */
+  /**
+   * Number of consecutive tasks that exited shortly after starting. Absent if the last one did not.
+   */
   readonly inRow?: number;
 }
 
@@ -254,19 +283,22 @@ export interface TaskStatus {
   readonly pid: number;
   readonly exitCode: number | undefined;
   readonly ports: readonly PortConfig[];
-  /** When it began to run; set by the leader. */
+  /** When the task started running. Set by the leader. */
   readonly startedAt?: number;
 }
 
 export interface TaskNetwork {
   readonly networkId: string;
   readonly aliases: readonly string[];
-  /** With their prefix length. */
+  /** Addresses including their prefix lengths. */
   readonly addresses: readonly string[];
   readonly driverOptions?: Labels;
 }
 
-/** Who or what decided. `policy`: the restart policy allows no other task after this one. */
+/**
+ * The source of a decision about a task. `policy` means that the restart policy allows no
+ * replacement task.
+ */
 export type TaskReasonBy =
   | "user"
   | "update"
@@ -282,34 +314,39 @@ export type TaskReasonBy =
   | "rebalance"
   | "scheduler";
 
-/** A decision about a task, in a form from which sentences are made. */
+/** A structured record of a decision about a task, from which explanations are generated. */
 export interface TaskReason {
   readonly kind: "placed" | "pending" | "stopped";
   readonly at: number;
   readonly by: TaskReasonBy;
   readonly message: string;
-  /** Of the store that it was decided on. */
+  /** The store index that the decision was based on. */
   readonly index?: number;
-  /** Nodes that it would have fitted on. */
+  /** Number of eligible nodes. */
   readonly candidates?: number;
-  /** Nodes that each filter left out. */
+  /** Number of nodes that each filter excluded. */
   readonly excluded?: Readonly<Record<string, number>>;
 }
 
 export interface NetworkRow extends Row {
   readonly spec: NetworkSpec;
-  /** What the allocator gave: a subnet and gateway for each configuration, and options of the driver. */
+  /**
+   * Allocator results: a subnet and gateway for each IPAM configuration, and the driver options.
+   */
   readonly ipam: NetworkIpam;
   readonly driverOptions: Labels;
-  /** Containers that users have attached by hand; missing: there are none. */
+  /** Standalone containers attached to the network. Absent if there are none. */
   readonly containers?: readonly AttachedContainer[];
 }
 
-/** `address` with its prefix length. */
+/** A standalone container on a network. `address` includes the prefix length. */
 export interface AttachedContainer {
   readonly nodeId: string;
   readonly address: string;
-  /** By which others on the network find it, as soon as its node has told; the first is its own. */
+  /**
+   * The container's DNS names on the network, once its node has reported them. The first is the
+   * container's name.
+   */
   readonly names?: readonly string[];
 }
 export interface NetworkSpec {
@@ -338,7 +375,7 @@ export interface ConfigRow extends Row {
   readonly spec: ConfigSpec;
 }
 
-/** Each table with its row. */
+/** Maps each table to its row type. */
 export interface SwarmRows {
   readonly clusters: ClusterRow;
   readonly nodes: NodeRow;
@@ -351,14 +388,14 @@ export interface SwarmRows {
 export type SwarmTable = keyof SwarmRows;
 export const SWARM_TABLES = ["clusters", "nodes", "services", "tasks", "networks", "secrets", "configs"] as const satisfies readonly SwarmTable[];
 
-/** A change of the orchestrator's objects, and what became of a batch of them. */
+/** A change to an orchestrator object. */
 export type SwarmChange = ChangeOf<SwarmRows>;
-export type SwarmWritten = Written;
+export type SwarmWriteResult = BatchWriteResult;
 
-/** What became of a task, as it is written. */
+/** A task status update to write to the store. */
 export interface TaskReport {
   readonly taskId: string;
-  /** The task's `modifyIndex` when it was decided that this is news. */
+  /** The task's `modifyIndex` when the status was found to have changed. */
   readonly seen: number;
   readonly status: TaskStatus;
 }

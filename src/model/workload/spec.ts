@@ -1,6 +1,7 @@
 /**
- * What users ask for, in the words of Docker's Engine API (1.41): the API, the store and the planners share these shapes. A specification in the store
- * has been checked and normalised by the API; durations are nanoseconds, sizes bytes.
+ * The types in this file mirror the specs of Docker Engine API 1.41 and are shared by the API, the
+ * store and the planners. Stored specs have been validated and normalized by the API. Durations are
+ * in nanoseconds, and sizes are in bytes.
  */
 export type Labels = Readonly<Record<string, string>>;
 
@@ -14,12 +15,12 @@ export interface ServiceSpec extends Annotations {
   readonly Mode: ServiceMode;
   readonly UpdateConfig?: UpdateConfig;
   readonly RollbackConfig?: UpdateConfig;
-  /** Where old clients put them: they count for tasks whose template names none. */
+  /** Legacy field used by older clients. Applies if the task template lists no networks. */
   readonly Networks?: readonly NetworkAttachmentConfig[];
   readonly EndpointSpec?: EndpointSpec;
 }
 
-/** Exactly one member is there. */
+/** Exactly one field is set. */
 export interface ServiceMode {
   readonly Replicated?: { readonly Replicas?: number };
   readonly Global?: Readonly<Record<string, never>>;
@@ -35,13 +36,16 @@ export interface TaskSpec {
   readonly Placement?: Placement;
   readonly Networks?: readonly NetworkAttachmentConfig[];
   readonly LogDriver?: { readonly Name?: string; readonly Options?: Labels };
-  /** Grows with every `--force`: tasks are replaced although nothing else changed. */
+  /** Incremented by each `--force`, which replaces tasks even if nothing else changed. */
   readonly ForceUpdate: number;
   readonly Runtime?: string;
 }
 
 export interface ContainerSpec {
-  /** `process`: no container but a process of the node; the command is `Command` and `Args`. */
+  /**
+   * The image `process` runs `Command` and `Args` as a plain process on the node instead of in a
+   * container.
+   */
   readonly Image?: string;
   readonly Labels?: Labels;
   readonly Command?: readonly string[];
@@ -58,7 +62,7 @@ export interface ContainerSpec {
   readonly OpenStdin?: boolean;
   readonly ReadOnly?: boolean;
   readonly Mounts?: readonly Mount[];
-  /** 10 s when nothing is said. */
+  /** Defaults to 10 seconds. */
   readonly StopGracePeriod?: number;
   readonly Healthcheck?: Healthcheck;
   readonly Hosts?: readonly string[];
@@ -70,7 +74,7 @@ export interface ContainerSpec {
   readonly CapabilityAdd?: readonly string[];
   readonly CapabilityDrop?: readonly string[];
   readonly Ulimits?: readonly { readonly Name: string; readonly Hard: number; readonly Soft: number }[];
-  /** Credentials for the registry of the image, as `X-Registry-Auth` had them. The API shows them to nobody. */
+  /** Registry credentials from `X-Registry-Auth`. The API never returns them. */
   readonly PullOptions?: { readonly RegistryAuth: string };
 }
 
@@ -126,7 +130,7 @@ export interface GenericResource {
 }
 
 export interface RestartPolicy {
-  /** `any` when nothing is said. */
+  /** Defaults to `any`. */
   readonly Condition?: "none" | "on-failure" | "any";
   readonly Delay?: number;
   readonly MaxAttempts?: number;
@@ -145,14 +149,14 @@ export interface Platform {
 }
 
 export interface NetworkAttachmentConfig {
-  /** Id or name as it came; the id once it is in the store. */
+  /** A network ID or name in requests. Always an ID in the store. */
   readonly Target?: string;
   readonly Aliases?: readonly string[];
   readonly DriverOpts?: Labels;
 }
 
 export interface UpdateConfig {
-  /** 0: all at once. */
+  /** Number of tasks to update at a time, or 0 for all at once. */
   readonly Parallelism: number;
   readonly Delay?: number;
   readonly FailureAction?: "pause" | "continue" | "rollback";
@@ -169,7 +173,7 @@ export interface PortConfig {
   readonly Name?: string;
   readonly Protocol?: "tcp" | "udp" | "sctp";
   readonly TargetPort?: number;
-  /** 0 or missing: chosen from 30000 to 32767. */
+  /** If 0 or absent, a port from 30000 to 32767 is allocated. */
   readonly PublishedPort?: number;
   readonly PublishMode?: "ingress" | "host";
 }
@@ -182,14 +186,14 @@ export interface NodeSpec {
 }
 
 export interface SecretSpec extends Annotations {
-  /** Base64, as the API has it. */
+  /** Base64-encoded, as in the API. */
   readonly Data?: string;
   readonly Driver?: { readonly Name: string; readonly Options?: Labels };
   readonly Templating?: { readonly Name: string; readonly Options?: Labels };
 }
 export type ConfigSpec = Omit<SecretSpec, "Driver">;
 
-/** The wish behind a cluster: `docker swarm update` edits it. */
+/** The desired cluster configuration, which `docker swarm update` edits. */
 export interface SwarmSpec extends Annotations {
   readonly Orchestration: { readonly TaskHistoryRetentionLimit?: number };
   readonly Raft: {

@@ -1,44 +1,47 @@
 import type { TaskNetwork } from "./rows.ts";
 import type { Labels, PortConfig } from "./spec.ts";
 
-/** How the agents of a cluster reach the tasks of a service: what its published ports and names lead to. */
+/** Routing information for a service: the tasks behind its published ports and DNS names. */
 export interface TrafficService {
   readonly id: string;
   readonly name: string;
-  /** Those that say how ports are published. */
+  /** Only the labels that control port publishing. */
   readonly labels: Labels;
-  /** Open on all nodes. */
+  /** Ports that are published on all nodes. */
   readonly ports: readonly PortConfig[];
-  /** With their prefix lengths; none in mode `dnsrr`. */
+  /** Virtual IPs including prefix lengths. Empty in `dnsrr` mode. */
   readonly virtualIps: readonly { readonly networkId: string; readonly address: string }[];
-  /** Those that run, are healthy, and are not about to stop. */
+  /** Tasks that are running, healthy and not about to stop. */
   readonly tasks: readonly TrafficTask[];
 }
 
 export interface TrafficTask {
   readonly id: string;
-  /** Such as `web.1.ID`: names its container. */
+  /** The container name, such as `web.1.ID`. */
   readonly name: string;
-  /** Empty: its container chose one. */
+  /** Empty if the container uses its default host name. */
   readonly hostname: string;
   readonly nodeId: string;
-  /** IP address of its node. */
+  /** IP address of the task's node. */
   readonly host: string;
-  /** Ports of its node that lead to it. */
+  /** Ports on the node that forward to the task. */
   readonly ports: readonly PortConfig[];
   readonly networks: readonly TaskNetwork[];
 }
 
-/** What a node tells when it asks where tasks are. */
-export interface TrafficQuestion {
+/** A node's request for routing updates. */
+export interface TrafficRequest {
   readonly nodeId: string;
-  /** What it knows; empty: nothing. */
+  /** The state version that the node already has, or empty for none. */
   readonly seen: string;
-  /** Tasks to which it sends no new connections any more, but that still answer older ones. */
+  /** Draining tasks that receive no new connections from the node but still have open ones. */
   readonly busy: readonly string[];
-  /** Why published ports, such as `8080/tcp`, are not open there. */
+  /** Maps published ports, such as `8080/tcp`, to the reason why they are not open on the node. */
   readonly closed?: Readonly<Record<string, string>> | undefined;
-  /** It understands `changed`. Agents that do not say so get all tasks of a service in which one has changed. */
+  /**
+   * The node supports `changed`. Otherwise, it receives all of a service's tasks whenever one
+   * changes.
+   */
   readonly partial?: boolean | undefined;
   /** Requests the node addresses. The digest of the list that the node has, or empty. */
   readonly nodesDigest?: string | undefined;
@@ -52,17 +55,20 @@ export interface NodeAddresses {
   readonly addresses?: readonly string[];
 }
 
-/** What has changed since the last answer. */
+/** Routing changes since the previous response. */
 export interface TrafficChanges {
-  /** Names this state in the next question. */
+  /** The version of this state, to send in the next request. */
   readonly seen: string;
-  /** These are all services; the agent forgets what it knew. */
+  /** True for a full snapshot, which replaces the agent's previous state. */
   readonly whole: boolean;
   readonly services: readonly TrafficService[];
-  /** Ids of services that have neither ports nor names any more. */
+  /** IDs of services that no longer have any ports or names. */
   readonly removed: readonly string[];
   /** Present if the request had `nodesDigest`, unless the leader is too old to know that field. */
   readonly nodes?: NodeAddresses;
-  /** Services that the agent knows, and of which only these tasks are others, or gone (their ids). */
+  /**
+   * Incremental updates to services that the agent already has: the changed tasks and the IDs of
+   * removed ones.
+   */
   readonly changed?: readonly { readonly id: string; readonly tasks: readonly TrafficTask[]; readonly gone: readonly string[] }[];
 }

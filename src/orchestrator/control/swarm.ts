@@ -1,6 +1,6 @@
 import { createCa, crossSign, formatJoinToken, parseCaInfo } from "../../lib/pki/index.ts";
 import { isJsonObject, type JsonValue } from "../../lib/util/json.ts";
-import { type AuthorityRotation, agentAuthorityOf, type ClusterRow, newSwarmId } from "../../model/index.ts";
+import { type CaRotationState, getAgentCa, type ClusterRow, newSwarmId } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
 import { type Call, decodeRequestBody, EMPTY, type Handler, respond, write } from "./call.ts";
 import { badRequest, internalError, outOfSequence } from "./errors.ts";
@@ -78,10 +78,10 @@ function newUnlockKey({ request, context }: Call): string {
  * Creates a new CA, cross-signed by the old one so that agents trust it before they learn of the
  * rotation.
  */
-async function rotateCa(cluster: ClusterRow, now: number): Promise<Pick<ClusterRow, "authority"> & { readonly rotation: AuthorityRotation }> {
+async function rotateCa(cluster: ClusterRow, now: number): Promise<Pick<ClusterRow, "authority"> & { readonly rotation: CaRotationState }> {
   if (cluster.rotation !== undefined)
     throw internalError("rpc error: code = FailedPrecondition desc = A CA rotation is in progress: wait until all nodes are back, or remove the lost nodes");
-  const before = agentAuthorityOf(cluster);
+  const before = getAgentCa(cluster);
   // TLS looks up CAs by subject name, so each CA needs a distinct name.
   const authority = await createCa(`swarm-ca ${now}`, now);
   return { authority, rotation: { former: before.certificate, crossSigned: await crossSign(before, authority, now) } };

@@ -1,4 +1,4 @@
-import { addressText, contains, parseSubnet, type Subnet, sizeOf } from "../../lib/util/subnet.ts";
+import { formatSubnetAddress, containsSubnet, parseSubnet, type Subnet, getSubnetSize } from "../../lib/util/subnet.ts";
 import type { NetworkIpam } from "../../model/index.ts";
 
 /**
@@ -16,11 +16,11 @@ export class AddressPool {
   private constructor(subnet: Subnet, range: Subnet, gateway: Subnet | undefined) {
     this.version = subnet.version;
     this.#subnet = subnet;
-    const size = Number(sizeOf(subnet));
+    const size = Number(getSubnetSize(subnet));
     const from = Number(range.first - subnet.first);
     // Skip the network address and the IPv4 broadcast address.
     this.#from = Math.max(1, from);
-    this.#to = Math.min(from + Number(sizeOf(range)), subnet.version === 4 ? size - 1 : size);
+    this.#to = Math.min(from + Number(getSubnetSize(range)), subnet.version === 4 ? size - 1 : size);
     this.#next = this.#from;
     if (gateway !== undefined) this.#taken.add(Number(gateway.first - subnet.first));
   }
@@ -42,7 +42,7 @@ export class AddressPool {
       this.#next = at + 1 < this.#to ? at + 1 : this.#from;
       if (this.#taken.has(at)) continue;
       this.#taken.add(at);
-      return `${addressText(this.#subnet, BigInt(at))}/${this.#subnet.bits}`;
+      return `${formatSubnetAddress(this.#subnet, BigInt(at))}/${this.#subnet.bits}`;
     }
     return undefined;
   }
@@ -53,7 +53,7 @@ export class AddressPool {
    */
   claim(address: string): string | undefined {
     const one = parseSubnet(address);
-    if (one === undefined || !contains(this.#subnet, one)) return undefined;
+    if (one === undefined || !containsSubnet(this.#subnet, one)) return undefined;
     const at = Number(one.first - this.#subnet.first);
     if (at < 1 || this.#taken.has(at)) return undefined;
     this.#taken.add(at);
@@ -63,7 +63,7 @@ export class AddressPool {
   /** Marks an address as used or free. Ignores addresses outside the subnet. */
   mark(address: string, taken: boolean): void {
     const one = parseSubnet(address.slice(0, address.lastIndexOf("/")));
-    if (one === undefined || !contains(this.#subnet, one)) return;
+    if (one === undefined || !containsSubnet(this.#subnet, one)) return;
     const at = Number(one.first - this.#subnet.first);
     if (taken) this.#taken.add(at);
     else this.#taken.delete(at);

@@ -1,4 +1,4 @@
-import { addressText, contains, overlap, parseSubnet, type Subnet, sizeOf, subnetText } from "../../lib/util/subnet.ts";
+import { formatSubnetAddress, containsSubnet, subnetsOverlap, parseSubnet, type Subnet, getSubnetSize, formatSubnet } from "../../lib/util/subnet.ts";
 import { type ClusterRow, type NetworkIpam, type NetworkRow, OVERLAY_OPTIONS } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
 import { FIRST_VXLAN_ID } from "./limits.ts";
@@ -39,11 +39,11 @@ export function allocateNetwork<R extends Pick<NetworkRow, "id" | "spec" | "ipam
     const subnet = config.Subnet === undefined || config.Subnet === "" ? nextFree() : parseSubnet(config.Subnet);
     if (subnet === undefined)
       return { fault: `no /${cluster.subnetSize} is free in the cluster's address pools (${cluster.defaultAddressPools.join(", ")}): give it a subnet` };
-    const other = named.find((one) => one.subnet !== undefined && overlap(one.subnet, subnet));
-    if (other?.subnet !== undefined) return { fault: `${config.Subnet} overlaps with ${subnetText(other.subnet)} of network ${other.name}` };
+    const other = named.find((one) => one.subnet !== undefined && subnetsOverlap(one.subnet, subnet));
+    if (other?.subnet !== undefined) return { fault: `${config.Subnet} overlaps with ${formatSubnet(other.subnet)} of network ${other.name}` };
     taken.push(subnet);
     named.push({ subnet, name: spec.Name });
-    allocated.push({ ...config, Subnet: config.Subnet || subnetText(subnet), Gateway: config.Gateway || addressText(subnet, 1n) });
+    allocated.push({ ...config, Subnet: config.Subnet || formatSubnet(subnet), Gateway: config.Gateway || formatSubnetAddress(subnet, 1n) });
   }
   const requestedVxlanIds = spec.Options[VXLAN_OPTION];
   const fault = requestedVxlanIds === undefined ? undefined : checkVxlanIds(requestedVxlanIds, others);
@@ -71,9 +71,9 @@ function findLastAllocatedSubnet(networks: readonly NetworkRow[]): Subnet | unde
  */
 function findFreeSubnet(taken: readonly Subnet[], { defaultAddressPools, subnetSize }: Pools, last: Subnet | undefined): Subnet | undefined {
   const pools = defaultAddressPools.flatMap((text) => parseSubnet(text) ?? []).filter(({ bits }) => subnetSize >= bits);
-  const at = last === undefined ? -1 : pools.findIndex((pool) => contains(pool, last));
+  const at = last === undefined ? -1 : pools.findIndex((pool) => containsSubnet(pool, last));
   const [currentPool] = pools.slice(at, at + 1);
-  const afterLast = last === undefined || at < 0 || currentPool === undefined ? [] : [{ pool: currentPool, from: last.first + sizeOf(last) }];
+  const afterLast = last === undefined || at < 0 || currentPool === undefined ? [] : [{ pool: currentPool, from: last.first + getSubnetSize(last) }];
   const allPools = [...pools.slice(at + 1), ...pools.slice(0, at + 1)].map((pool) => ({ pool, from: pool.first }));
   for (const { pool, from } of [...afterLast, ...allPools]) {
     const first = findFreeOffset(pool, from, { taken, bits: subnetSize });
@@ -84,16 +84,16 @@ function findFreeSubnet(taken: readonly Subnet[], { defaultAddressPools, subnetS
 
 /** Returns the start of the first free subnet of the given size at or after `from`. */
 function findFreeOffset(pool: Subnet, from: bigint, { taken, bits }: { readonly taken: readonly Subnet[]; readonly bits: number }): bigint | undefined {
-  const size = sizeOf({ ...pool, bits });
+  const size = getSubnetSize({ ...pool, bits });
   // Subnets are aligned to their size.
   const alignUp = (address: bigint): bigint => ((address + size - 1n) / size) * size;
   let first = alignUp(from);
-  for (const other of taken.filter((one) => overlap(pool, one)).sort((a, b) => (a.first < b.first ? -1 : 1))) {
+  for (const other of taken.filter((one) => subnetsOverlap(pool, one)).sort((a, b) => (a.first < b.first ? -1 : 1))) {
     if (other.first >= first + size) break;
-    const after = other.first + sizeOf(other);
+    const after = other.first + getSubnetSize(other);
     if (after > first) first = alignUp(after);
   }
-  return first + size <= pool.first + sizeOf(pool) ? first : undefined;
+  return first + size <= pool.first + getSubnetSize(pool) ? first : undefined;
 }
 
 /** Returns why the requested VXLAN IDs cannot be used. Networks that shared one would be merged. */

@@ -1,4 +1,4 @@
-import { contains, parseSubnet } from "../../lib/util/subnet.ts";
+import { containsSubnet, parseSubnet } from "../../lib/util/subnet.ts";
 import type { NodeRow } from "../../model/index.ts";
 import { type Constraint, parseConstraint } from "./constraint.ts";
 
@@ -51,5 +51,5 @@ function compileConstraint({ key, equal, value }: Constraint): NodeTest {
 /** Returns whether an address equals the given IP or is in the given CIDR range. */
 function isWithin(address: string, expected: string): boolean {
   const [one, range] = [parseSubnet(address), parseSubnet(expected)];
-  return one !== undefined && range !== undefined && contains(range, one);
+  return one !== undefined && range !== undefined && containsSubnet(range, one);
 }

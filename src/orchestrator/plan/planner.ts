@@ -1,4 +1,4 @@
-import { differences } from "../../lib/util/cow-diff.ts";
+import { diffTrees } from "../../lib/util/cow-diff.ts";
 import { CowTree } from "../../lib/util/cow-tree.ts";
 import type { NetworkRow, NodeRow, ServiceRow, SwarmChange, TaskRow } from "../../model/index.ts";
 import type { SwarmView } from "../../server/state/index.ts";
@@ -66,13 +66,13 @@ export class Planner {
   *applyView(view: SwarmView): Generator<void, void> {
     const before = this.#view;
     this.#view = view;
-    for (const { key, after } of differences(before?.networks ?? new CowTree<NetworkRow>().freeze(), view.networks)) {
+    for (const { key, after } of diffTrees(before?.networks ?? new CowTree<NetworkRow>().freeze(), view.networks)) {
       this.#planState.networks.put(key, after);
       this.#newNetworks = true;
       for (const id of this.#waiting) this.#queue.add(id);
       yield;
     }
-    for (const { key, after } of differences(before?.nodes ?? new CowTree<NodeRow>().freeze(), view.nodes)) {
+    for (const { key, after } of diffTrees(before?.nodes ?? new CowTree<NodeRow>().freeze(), view.nodes)) {
       if (after === undefined) this.#planState.nodeLoads.deleteNode(key);
       else this.#planState.putNode(after);
       for (const task of view.tasksOfNode(key)) {
@@ -83,7 +83,7 @@ export class Planner {
       for (const id of [...this.#global, ...this.#balanced]) this.#queue.add(id);
       yield;
     }
-    for (const { key, after } of differences(before?.services ?? new CowTree<ServiceRow>().freeze(), view.services)) {
+    for (const { key, after } of diffTrees(before?.services ?? new CowTree<ServiceRow>().freeze(), view.services)) {
       this.#queue.add(key);
       this.#tasks.get(key)?.markAllDirty();
       this.#planState.putService(key, after);
@@ -93,7 +93,7 @@ export class Planner {
       else this.#balanced.delete(key);
       yield;
     }
-    for (const { key, before: old, after } of differences(before?.tasks ?? new CowTree<TaskRow>().freeze(), view.tasks)) {
+    for (const { key, before: old, after } of diffTrees(before?.tasks ?? new CowTree<TaskRow>().freeze(), view.tasks)) {
       this.#planState.putTask(key, after);
       this.#indexTask(old, after);
       // Only plans create and delete tasks, so that needs no replan. However, a new leader may find

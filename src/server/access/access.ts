@@ -1,6 +1,6 @@
 import { STABLE_SHAPE } from "../../lib/util/stable-shape.ts";
 import { withDenialDetail } from "../../model/acl/index.ts";
-import type { MethodName, RequestOf, ResponseOf, TxnAnswer } from "../../model/index.ts";
+import type { MethodName, MethodRequest, MethodResponse, TxnResponse } from "../../model/index.ts";
 import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
 import { type AclGate, type Requester, type ResponseValue, requirePermission } from "./gate.ts";
 import { ACL_GATES } from "./gates.ts";
@@ -25,7 +25,7 @@ export class Access {
    */
   guard<M extends MethodName, V>(
     method: M,
-    request: RequestOf<M>,
+    request: MethodRequest<M>,
     read: (watch?: WatchSet, requester?: Requester) => Indexed<V>,
   ): (watch?: WatchSet) => Indexed<V> {
     if (!this.settings.enabled) return read;
@@ -42,21 +42,21 @@ export class Access {
       // The casts are safe because `V` is the value type of this method's reader.
       return gate.show === undefined
         ? found
-        : { ...STABLE_SHAPE, ...found, value: gate.show(requester, found.value as ResponseValue<ResponseOf<M>>, request) as V };
+        : { ...STABLE_SHAPE, ...found, value: gate.show(requester, found.value as ResponseValue<MethodResponse<M>>, request) as V };
     };
   }
 
   /** Authorizes and runs a method that is not a read. Throws `permission-denied`. */
-  async call<M extends MethodName>(method: M, request: RequestOf<M>, run: () => ResponseOf<M> | Promise<ResponseOf<M>>): Promise<ResponseOf<M>> {
+  async call<M extends MethodName>(method: M, request: MethodRequest<M>, run: () => MethodResponse<M> | Promise<MethodResponse<M>>): Promise<MethodResponse<M>> {
     if (!this.settings.enabled) return run();
     const gate: AclGate<M> = ACL_GATES[method];
     if (isOpen(gate)) return run();
     const requester = this.#createRequester(getRequestToken(request));
     authorize(gate, requester, request);
     const rejected = rejectedTransaction(method, requester, request);
-    if (rejected !== undefined) return rejected as ResponseOf<M>;
+    if (rejected !== undefined) return rejected as MethodResponse<M>;
     const response = await run();
-    return gate.show === undefined ? response : (gate.show(requester, response as ResponseValue<ResponseOf<M>>, request) as ResponseOf<M>);
+    return gate.show === undefined ? response : (gate.show(requester, response as ResponseValue<MethodResponse<M>>, request) as MethodResponse<M>);
   }
 
   /** Throws `permission-denied` unless the token may save and restore snapshots. */
@@ -79,13 +79,13 @@ export class Access {
 }
 
 /** Returns the response to a transaction with denied operations, or `undefined` to proceed. */
-function rejectedTransaction<M extends MethodName>(method: M, requester: Requester, request: RequestOf<M>): TxnAnswer | undefined {
+function rejectedTransaction<M extends MethodName>(method: M, requester: Requester, request: MethodRequest<M>): TxnResponse | undefined {
   if (method !== "Txn.Apply" && method !== "Txn.Read") return undefined;
-  const errors = findDeniedOps(requester, (request as RequestOf<"Txn.Apply">).ops);
+  const errors = findDeniedOps(requester, (request as MethodRequest<"Txn.Apply">).ops);
   return errors.length === 0 ? undefined : { results: [], errors };
 }
 
-function authorize<M extends MethodName>(gate: AclGate<M>, requester: Requester, request: RequestOf<M>): void {
+function authorize<M extends MethodName>(gate: AclGate<M>, requester: Requester, request: MethodRequest<M>): void {
   if (gate.enter !== undefined) withDenialDetail(requester.may, () => gate.enter?.(requester, request));
 }
 

@@ -1,6 +1,6 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import type { Authorizer } from "../../model/acl/index.ts";
-import type { MethodName, RequestOf, ResponseOf } from "../../model/index.ts";
+import type { MethodName, MethodRequest, MethodResponse } from "../../model/index.ts";
 import type { StateStore } from "../state/index.ts";
 
 /**
@@ -19,11 +19,11 @@ export interface Requester {
 /** The ACL checks for one RPC method. */
 export interface AclGate<M extends MethodName> {
   /** Authorizes the request and throws `permission-denied`. If omitted, any caller is allowed. */
-  readonly enter?: (requester: Requester, request: RequestOf<M>) => void;
+  readonly enter?: (requester: Requester, request: MethodRequest<M>) => void;
   /**
    * Filters the response by the requester's permissions. If omitted, the response is not filtered.
    */
-  readonly show?: (requester: Requester, response: ResponseValue<ResponseOf<M>>, request: RequestOf<M>) => ResponseValue<ResponseOf<M>>;
+  readonly show?: (requester: Requester, response: ResponseValue<MethodResponse<M>>, request: MethodRequest<M>) => ResponseValue<MethodResponse<M>>;
 }
 
 /** The value of a read response, or the entire response for other methods. */

@@ -1,6 +1,6 @@
 import { unreachable } from "../../lib/util/assert.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { CatalogVerb, Check, KvRead, KvWrite, ServiceInstance, TxnAnswer, TxnError, TxnOp, TxnResult } from "../../model/index.ts";
+import type { CatalogVerb, Check, KvRead, KvWrite, ServiceInstance, TxnResponse, TxnError, TxnOp, TxnResult } from "../../model/index.ts";
 import { type Requester, requirePermission } from "./gate.ts";
 import { checkDeregistration } from "./registrations.ts";
 import { canReadNode, canReadService, filterVisible } from "./visible.ts";
@@ -26,7 +26,7 @@ export function findDeniedOps(requester: Requester, ops: readonly TxnOp[]): read
   });
 }
 
-export function filterTxnResults(requester: Requester, response: TxnAnswer): TxnAnswer {
+export function filterTxnResults(requester: Requester, response: TxnResponse): TxnResponse {
   const results = filterVisible(response.results, (result) => canReadResult(requester, result));
   return results === response.results ? response : { ...response, results };
 }

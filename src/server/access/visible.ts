@@ -1,12 +1,12 @@
 import type {
-  AclFound,
+  AclQueryResult,
   CatalogNode,
   Check,
   CheckedInstance,
   EngineResponse,
-  NodeWithAll,
+  CatalogNodeDetails,
   PreparedQuery,
-  QueryResolved,
+  ResolvedPreparedQuery,
   ServiceInstance,
   ServiceWithNode,
 } from "../../model/index.ts";
@@ -55,7 +55,7 @@ export function filterNodeServices<T extends { readonly node: CatalogNode; reado
   return filtered === undefined ? undefined : { ...filtered, services: filterVisible(filtered.services, ({ id }) => canReadService(requester, id)) };
 }
 
-export function filterNodeDump(requester: Requester, found: NodeWithAll): NodeWithAll | undefined {
+export function filterNodeDump(requester: Requester, found: CatalogNodeDetails): CatalogNodeDetails | undefined {
   const filtered = filterReadableNode(requester, found);
   return filtered === undefined ? undefined : { ...filtered, checks: filterReadableChecks(requester, filtered.checks) };
 }
@@ -75,13 +75,13 @@ export function filterPreparedQuery({ may }: Requester, query: PreparedQuery): P
  * Filters the results with the query's own token, if it has one, instead of the caller's. Removes
  * that token from the response.
  */
-export function filterQueryResults(requester: Requester, { query, instances }: QueryResolved): QueryResolved {
+export function filterQueryResults(requester: Requester, { query, instances }: ResolvedPreparedQuery): ResolvedPreparedQuery {
   const may = query.token === "" ? requester.may : requester.tokens.authorizer(query.token);
   return { query: { ...query, token: "" }, instances: filterReadableInstances({ ...requester, may }, instances) };
 }
 
 /** Redacts token secrets unless the caller has `acl:write`. */
-export function redactTokenSecrets({ may }: Requester, found: AclFound): AclFound {
+export function redactTokenSecrets({ may }: Requester, found: AclQueryResult): AclQueryResult {
   const { aclTokens } = found.rows;
   if (aclTokens === undefined || may.allowsGlobal("acl", "write")) return found;
   return { ...found, rows: { aclTokens: aclTokens.map((token) => ({ ...token, secretId: "<hidden>" })) } };

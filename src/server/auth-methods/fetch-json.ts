@@ -1,5 +1,5 @@
 import type { WebClient } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import type { JsonValue } from "../../lib/util/json.ts";
 import { parseJson } from "../../lib/util/json-parse.ts";
 import { redactUrl } from "../../lib/util/redact-url.ts";
@@ -37,6 +37,6 @@ export async function fetchJson(web: WebClient | undefined, { url, caCert, beare
   try {
     return parseJson(response.body.kept.toString());
   } catch (error) {
-    throw failure(`the response is not valid JSON: ${messageOf(error)}`, error);
+    throw failure(`the response is not valid JSON: ${getErrorMessage(error)}`, error);
   }
 }

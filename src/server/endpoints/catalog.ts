@@ -1,5 +1,5 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import { type RequestOf, type ResponseOf, translateCutoffs } from "../../model/index.ts";
+import { type MethodRequest, type MethodResponse, translateCutoffs } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { normalizeRegistration } from "./registration.ts";
@@ -7,8 +7,8 @@ import { normalizeRegistration } from "./registration.ts";
 /** Registers or updates a node, service and checks in the catalog. */
 export async function register(
   context: ServerContext,
-  { registration, heeds, sentAt }: RequestOf<"Catalog.Register">,
-): Promise<ResponseOf<"Catalog.Register">> {
+  { registration, heeds, sentAt }: MethodRequest<"Catalog.Register">,
+): Promise<MethodResponse<"Catalog.Register">> {
   const normalized = normalizeRegistration(registration);
   const conflict = findNodeIdConflict(context, normalized.node);
   if (conflict !== undefined) throw new KvorumError("internal", conflict);
@@ -23,7 +23,7 @@ export async function register(
 }
 
 /** Removes a node, service or check from the catalog. */
-export async function deregister(context: ServerContext, { node, serviceId, checkId, byOwner }: RequestOf<"Catalog.Deregister">): Promise<void> {
+export async function deregister(context: ServerContext, { node, serviceId, checkId, byOwner }: MethodRequest<"Catalog.Deregister">): Promise<void> {
   if (node === "") throw new KvorumError("internal", "Must provide node");
   const { clock } = context.platform;
   const startedAt = clock.now();

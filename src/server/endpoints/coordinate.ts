@@ -1,13 +1,13 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { isUsableCoordinate } from "../../lib/util/network-coordinate.ts";
-import type { RequestOf } from "../../model/index.ts";
+import type { MethodRequest } from "../../model/index.ts";
 import type { CoordinateBatch } from "../leader/coordinate-batch.ts";
 
 /**
  * Queues a coordinate update. Throws `internal` with Consul's messages if the coordinate is
  * invalid.
  */
-export function updateCoordinate(batch: CoordinateBatch, { update }: RequestOf<"Coordinate.Update">): void {
+export function updateCoordinate(batch: CoordinateBatch, { update }: MethodRequest<"Coordinate.Update">): void {
   if (!isUsableCoordinate(update.coord))
     throw new KvorumError("internal", update.coord.vec.every(Number.isFinite) ? "incompatible coordinate" : "invalid coordinate");
   batch.add(update);

@@ -1,5 +1,5 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { CheckedInstance, InstancePage, InstanceQuery, RequestOf } from "../../model/index.ts";
+import type { CheckedInstance, InstancePage, InstanceQuery, MethodRequest } from "../../model/index.ts";
 
 /** Separates the parts of a sort key. Sorts before any character in a name. */
 const SEPARATOR = "\0";
@@ -11,7 +11,7 @@ const SEVERITY: ReadonlyMap<string, string> = new Map([
 ]);
 
 type InstanceFilter = (rows: readonly CheckedInstance[]) => readonly CheckedInstance[];
-type PageRequest = RequestOf<"Health.Instances">;
+type PageRequest = MethodRequest<"Health.Instances">;
 
 interface Row {
   readonly instance: CheckedInstance;

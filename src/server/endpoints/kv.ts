@@ -1,13 +1,13 @@
 import { type ByteString, byteStringToUtf8 } from "../../lib/util/byte-string.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { KvEntry, KvWrite, RequestOf, TxnAnswer, TxnError, TxnOp } from "../../model/index.ts";
+import type { KvEntry, KvWrite, MethodRequest, TxnResponse, TxnError, TxnOp } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 import { findNodeIdConflict } from "../node-id-conflict.ts";
 import { normalizeTxn } from "./registration.ts";
 import { checkTxnReadSize } from "./txn-size.ts";
 
 /** Applies a KV write. Returns false if its condition fails or the key is under lock-delay. */
-export async function applyKv(context: ServerContext, { write }: RequestOf<"KV.Apply">): Promise<boolean> {
+export async function applyKv(context: ServerContext, { write }: MethodRequest<"KV.Apply">): Promise<boolean> {
   if (write.verb !== "delete-tree" && write.key === "") throw new KvorumError("internal", "Must provide key");
   const delayed = getLockDelayedKey(context, write);
   if (delayed !== undefined) {
@@ -34,7 +34,7 @@ export async function applyKv(context: ServerContext, { write }: RequestOf<"KV.A
  * Applies a transaction. Lock-delays are checked here because only the leader tracks them; the
  * store checks the rest.
  */
-export async function applyTxn(context: ServerContext, { ops }: RequestOf<"Txn.Apply">): Promise<TxnAnswer> {
+export async function applyTxn(context: ServerContext, { ops }: MethodRequest<"Txn.Apply">): Promise<TxnResponse> {
   const normalized = normalizeTxn(ops);
   const errors = [...normalized.errors, ...ops.flatMap((op, opIndex) => [...lockDelayError(context, op, opIndex), ...nodeIdError(context, op, opIndex)])].sort(
     (a, b) => a.opIndex - b.opIndex,

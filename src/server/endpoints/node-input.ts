@@ -1,5 +1,5 @@
 import { BadRequestError } from "../../lib/util/errors.ts";
-import type { Admission, NodeReport } from "../../model/index.ts";
+import type { NodeAdmissionRequest, NodeReport } from "../../model/index.ts";
 
 // A node's address and tunnel key end up in the WireGuard configuration of its peers.
 
@@ -16,7 +16,7 @@ export function validateNodeReport(report: NodeReport): NodeReport {
 }
 
 /** Returns the admission, or throws `bad-request` if one of its addresses is malformed. */
-export function validateAdmission(admission: Admission): Admission {
+export function validateAdmission(admission: NodeAdmissionRequest): NodeAdmissionRequest {
   const invalid = [admission.address, admission.managerAddress].find((address) => !ADDRESS.test(address));
   if (invalid === undefined) return admission;
   throw new BadRequestError(`Invalid node address ${JSON.stringify(invalid.slice(0, 100))}: expected an IP address or host name`);

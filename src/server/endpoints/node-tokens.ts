@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { AclChange, Admitted, NodeAccess, NodeRow, RequestOf } from "../../model/index.ts";
+import type { AclChange, NodeAdmissionResult, NodeAccess, NodeRow, MethodRequest } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
 import { allocateTokenIds } from "./acl/tokens.ts";
@@ -9,12 +9,12 @@ import { writeAcl } from "./acl/write.ts";
 const VERSION_DIGITS = 16;
 
 /** Adds an ACL token to a joining node's admission response, if ACLs are enabled. */
-export async function attachNodeToken(context: ServerContext, admitted: Admitted): Promise<Admitted> {
+export async function attachNodeToken(context: ServerContext, admitted: NodeAdmissionResult): Promise<NodeAdmissionResult> {
   const node = getNode(context.state, admitted.nodeId);
   return context.access.settings.enabled && node !== undefined ? { ...admitted, access: await issueNodeToken(context, node, []) } : admitted;
 }
 
-export async function renewNodeToken(context: ServerContext, { nodeId, options }: RequestOf<"Swarm.RenewToken">): Promise<NodeAccess> {
+export async function renewNodeToken(context: ServerContext, { nodeId, options }: MethodRequest<"Swarm.RenewToken">): Promise<NodeAccess> {
   const node = getNode(context.state, nodeId);
   if (node === undefined || !context.access.settings.enabled)
     throw new KvorumError("not-found", `Cannot issue an ACL token for node ${nodeId}: the node is unknown or ACLs are disabled`);

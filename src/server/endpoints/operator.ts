@@ -2,7 +2,7 @@ import type { ServerEntry } from "../../cluster/raft/index.ts";
 import { formatDurationMs } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
 import { asNodeId } from "../../lib/util/ids.ts";
-import type { RaftConfigurationInfo, RequestOf, ServerStats } from "../../model/index.ts";
+import type { RaftConfigurationInfo, MethodRequest, ServerStats } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 import { serverStats } from "./status.ts";
 
@@ -22,7 +22,7 @@ export function raftConfiguration(context: ServerContext): RaftConfigurationInfo
 }
 
 /** Removes a server from the Raft configuration. Error messages match Consul's. */
-export async function removePeer(context: ServerContext, request: RequestOf<"Operator.RaftRemovePeer">): Promise<void> {
+export async function removePeer(context: ServerContext, request: MethodRequest<"Operator.RaftRemovePeer">): Promise<void> {
   const { id, address, byAddress = address !== "" } = request;
   const { servers } = context.raft.status().configuration;
   const server = servers.find((known) => (byAddress ? known.address === address : known.id === id));
@@ -36,7 +36,7 @@ export async function removePeer(context: ServerContext, request: RequestOf<"Ope
  * of a known server. Rejects a server with a log from another cluster, because that log would be
  * overwritten.
  */
-export async function addPeer(context: ServerContext, { address }: RequestOf<"Operator.RaftAddPeer">): Promise<{ readonly id: string }> {
+export async function addPeer(context: ServerContext, { address }: MethodRequest<"Operator.RaftAddPeer">): Promise<{ readonly id: string }> {
   const stats = await fetchServerStats(context, address);
   const known = context.raft.status().configuration.servers.find((server) => server.id === stats.id);
   if (known === undefined) checkServerCanJoin(context, stats, address);
@@ -49,7 +49,7 @@ export async function addPeer(context: ServerContext, { address }: RequestOf<"Op
   return { id: stats.id };
 }
 
-export async function transferLeader(context: ServerContext, { id }: RequestOf<"Operator.RaftTransferLeader">): Promise<void> {
+export async function transferLeader(context: ServerContext, { id }: MethodRequest<"Operator.RaftTransferLeader">): Promise<void> {
   if (id === "") return context.raft.transferLeadership();
   const server: ServerEntry | undefined = context.raft.status().configuration.servers.find((known) => known.id === id);
   if (server === undefined) throw unknownServerError(`id "${id}"`);
@@ -60,7 +60,7 @@ function unknownServerError(named: string): KvorumError {
   return new KvorumError("unknown-server", `${named} was not found in the Raft configuration`);
 }
 
-export async function setAutopilot(context: ServerContext, { config, cas }: RequestOf<"Operator.AutopilotSetConfig">): Promise<boolean> {
+export async function setAutopilot(context: ServerContext, { config, cas }: MethodRequest<"Operator.AutopilotSetConfig">): Promise<boolean> {
   return unwrapOutcome(await propose(context, "autopilot.set", { config, cas }));
 }
 

@@ -1,10 +1,10 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { RequestOf } from "../../model/index.ts";
+import type { MethodRequest } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import type { GossipPoolService } from "../interfaces.ts";
 
 /** Broadcasts a user event through the gossip pool. */
-export function fireEvent({ pools }: ServerContext, { name, payload }: RequestOf<"Event.Fire">): void {
+export function fireEvent({ pools }: ServerContext, { name, payload }: MethodRequest<"Event.Fire">): void {
   pools.fireEvent(name, payload);
 }
 

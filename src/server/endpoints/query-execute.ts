@@ -1,6 +1,6 @@
-import { passBugs } from "../../lib/util/assert.ts";
-import { messageOf } from "../../lib/util/errors.ts";
-import type { CheckedInstance, QueryExecution, QueryFound, QueryResolved, ReadMeta, RequestOf } from "../../model/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
+import type { CheckedInstance, QueryExecution, PreparedQueryResult, ResolvedPreparedQuery, ReadMeta, MethodRequest } from "../../model/index.ts";
 import type { OnCancel } from "../cancel.ts";
 import type { ServerContext } from "../context.ts";
 import type { DatacenterRouter } from "../interfaces.ts";
@@ -24,7 +24,7 @@ export interface LocalExecution {
   watch(changed: () => void): Disposable;
 }
 
-type Request = RequestOf<"Query.Execute">;
+type Request = MethodRequest<"Query.Execute">;
 
 /**
  * Executes prepared queries locally. If no instance is found, tries each failover datacenter in
@@ -58,7 +58,7 @@ export class PreparedQueryExecutor {
     const { random } = platform;
     const { datacenter } = settings;
     const instances = orderQueryResults(value.instances, { state, random, query: value.query, source: request.source, datacenter });
-    const localResult: QueryFound = {
+    const localResult: PreparedQueryResult = {
       service: value.query.service.service,
       instances: applyLimit(instances, request.limit),
       ttl: value.query.dns.ttl,
@@ -83,7 +83,7 @@ export class PreparedQueryExecutor {
     const instances = byChance
       ? value.instances
       : orderQueryResults(value.instances, { state, random: platform.random, query, source: request.source, datacenter });
-    const found: QueryFound = { service: query.service.service, instances: applyLimit(instances, request.limit), ttl: query.dns.ttl, datacenter };
+    const found: PreparedQueryResult = { service: query.service.service, instances: applyLimit(instances, request.limit), ttl: query.dns.ttl, datacenter };
     return { execution: { found, failovers: 0, meta: { index, ...contact } }, byChance, watch: (changed) => watch.wait(changed) };
   }
 
@@ -91,7 +91,7 @@ export class PreparedQueryExecutor {
    * Returns the result of the first failover datacenter with instances, or else the last result.
    * Unreachable datacenters count as failovers.
    */
-  async #executeFailover(localResult: QueryFound, { query }: QueryResolved, request: Request): Promise<Omit<QueryExecution, "meta">> {
+  async #executeFailover(localResult: PreparedQueryResult, { query }: ResolvedPreparedQuery, request: Request): Promise<Omit<QueryExecution, "meta">> {
     let found = localResult;
     let failovers = 0;
     const token = this.#context.state.queries.get(query.id).value?.token || request.options.token;
@@ -110,8 +110,8 @@ export class PreparedQueryExecutor {
         });
         found = { ...remoteResult.value, instances: applyLimit(instances, request.limit), datacenter };
       } catch (error) {
-        passBugs(error);
-        this.#context.logger.warn("Failed querying for service in datacenter", { service: query.service.service, datacenter, error: messageOf(error) });
+        crashOnBug(error);
+        this.#context.logger.warn("Failed querying for service in datacenter", { service: query.service.service, datacenter, error: getErrorMessage(error) });
         continue;
       }
       if (found.instances.length > 0) break;
@@ -123,7 +123,7 @@ export class PreparedQueryExecutor {
    * Returns the failover datacenters without duplicates: the nearest N, then the named ones. Skips
    * unknown datacenters, as Consul does.
    */
-  #getFailoverDatacenters({ service }: QueryResolved["query"]): readonly string[] {
+  #getFailoverDatacenters({ service }: ResolvedPreparedQuery["query"]): readonly string[] {
     const { nearestN, datacenters } = service.failover;
     if (nearestN <= 0 && (datacenters ?? []).length === 0) return [];
     const others = this.#context.pools.datacenters().filter((name) => name !== this.#context.settings.datacenter);

@@ -1,5 +1,5 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { CheckedInstance, PreparedQuery, QueryFound, QueryResolved, RequestOf } from "../../model/index.ts";
+import type { CheckedInstance, PreparedQuery, PreparedQueryResult, ResolvedPreparedQuery, MethodRequest } from "../../model/index.ts";
 import type { Indexed, StateStore, WatchSet } from "../state/index.ts";
 import { renderQueryTemplate } from "./query-template.ts";
 
@@ -9,9 +9,9 @@ import { renderQueryTemplate } from "./query-template.ts";
  */
 export function resolveQuery(
   state: StateStore,
-  { idOrName, connect }: Pick<RequestOf<"Query.Resolve">, "idOrName" | "connect">,
+  { idOrName, connect }: Pick<MethodRequest<"Query.Resolve">, "idOrName" | "connect">,
   watch?: WatchSet,
-): Indexed<QueryResolved> {
+): Indexed<ResolvedPreparedQuery> {
   const stored = state.queries.find(idOrName, watch).value;
   if (stored === undefined) throw queryNotFoundError();
   if (stored.id === idOrName && stored.template.type !== "") throw new KvorumError("internal", BY_NAME_ONLY);
@@ -26,7 +26,7 @@ export function queryNotFoundError(): KvorumError {
 const BY_NAME_ONLY = "prepared query templates can only be resolved up by name, not by ID";
 
 /** Returns the local results of a query whose template is already rendered. */
-export function findQueryResults(state: StateStore, query: PreparedQuery, connect: boolean): QueryFound {
+export function findQueryResults(state: StateStore, query: PreparedQuery, connect: boolean): PreparedQueryResult {
   return { service: query.service.service, instances: findInstances(state, query, connect), ttl: query.dns.ttl, datacenter: "" };
 }
 

@@ -56,14 +56,14 @@ export function checkTemplate(query: QueryDefinition): void {
     if (text.includes("$")) checkFormat(text, path);
     return text;
   });
-  const fault = LinearPattern.fault(regexp);
+  const fault = LinearPattern.validate(regexp);
   if (fault !== undefined) throw new KvorumError("internal", `${ERROR_PREFIX}Bad Regexp: ${fault}`);
   renderQueryTemplate(query, query.name);
 }
 
 function compilePattern(regexp: string): LinearPattern {
   const pattern = LinearPattern.parse(regexp);
-  if (pattern === undefined) throw new KvorumError("internal", `${ERROR_PREFIX}Bad Regexp: ${LinearPattern.fault(regexp) ?? ""}`);
+  if (pattern === undefined) throw new KvorumError("internal", `${ERROR_PREFIX}Bad Regexp: ${LinearPattern.validate(regexp) ?? ""}`);
   return pattern;
 }
 

@@ -1,12 +1,12 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { RequestOf } from "../../model/index.ts";
+import type { MethodRequest } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 import { newUuid } from "../uuid.ts";
 import { checkQuery, checkQueryId } from "./query-rules.ts";
 import { checkTemplate } from "./query-template.ts";
 
 /** Creates a prepared query and returns its generated ID. */
-export async function createQuery(context: ServerContext, { query }: RequestOf<"Query.Create">): Promise<string> {
+export async function createQuery(context: ServerContext, { query }: MethodRequest<"Query.Create">): Promise<string> {
   if (query.id !== "") throw new KvorumError("internal", "ID must be empty when creating a new prepared query");
   validateQuery(context, query);
   let id = newUuid(context.platform.random);
@@ -15,13 +15,13 @@ export async function createQuery(context: ServerContext, { query }: RequestOf<"
   return id;
 }
 
-export async function updateQuery(context: ServerContext, { query }: RequestOf<"Query.Update">): Promise<void> {
+export async function updateQuery(context: ServerContext, { query }: MethodRequest<"Query.Update">): Promise<void> {
   requireQuery(context, query.id);
   validateQuery(context, query);
   await apply(context, () => propose(context, "query.set", { query }));
 }
 
-export async function deleteQuery(context: ServerContext, { id }: RequestOf<"Query.Delete">): Promise<void> {
+export async function deleteQuery(context: ServerContext, { id }: MethodRequest<"Query.Delete">): Promise<void> {
   requireQuery(context, id);
   await apply(context, () => propose(context, "query.delete", { id }));
 }
@@ -34,7 +34,7 @@ async function apply<T>({ meters, platform: { clock } }: ServerContext, write: (
 }
 
 /** Validates in Consul's order: name conflicts are reported before template errors. */
-function validateQuery({ state }: ServerContext, query: RequestOf<"Query.Create">["query"]): void {
+function validateQuery({ state }: ServerContext, query: MethodRequest<"Query.Create">["query"]): void {
   checkQuery(query);
   const problem = state.queries.faultOf(query);
   if (problem !== undefined) throw new KvorumError("internal", problem);

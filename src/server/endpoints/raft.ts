@@ -1,5 +1,5 @@
-import { passBugs } from "../../lib/util/assert.ts";
-import type { EntryTrace, RaftServerState, RequestOf, ServerStats } from "../../model/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import type { EntryTrace, RaftServerState, MethodRequest, ServerStats } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { MAX_TRACE_WAIT_MS } from "../limits.ts";
 import { serverStats } from "./status.ts";
@@ -20,7 +20,7 @@ async function tryFetchStats({ rpc }: ServerContext, server: Parameters<ServerCo
   try {
     return await rpc.call(server, "Status.Server", {});
   } catch (error) {
-    passBugs(error);
+    crashOnBug(error);
     return undefined; // reported as unreachable
   }
 }
@@ -29,7 +29,7 @@ async function tryFetchStats({ rpc }: ServerContext, server: Parameters<ServerCo
  * Traces the next log entry. Followers forward the request, because only the leader observes the
  * whole replication.
  */
-export async function traceEntry(context: ServerContext, request: RequestOf<"Operator.RaftTrace">): Promise<EntryTrace | undefined> {
+export async function traceEntry(context: ServerContext, request: MethodRequest<"Operator.RaftTrace">): Promise<EntryTrace | undefined> {
   const { leadership, rpc, raft, settings, platform } = context;
   const waitMs = Math.min(request.waitMs, MAX_TRACE_WAIT_MS);
   const { leader } = leadership.view;

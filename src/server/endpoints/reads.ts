@@ -6,12 +6,12 @@ import {
   type MethodName,
   type MethodsBy,
   NO_ASSIGNMENTS,
-  type Read,
-  type RequestOf,
-  type ResponseOf,
-  type TxnAnswer,
+  type ReadResponse,
+  type MethodRequest,
+  type MethodResponse,
+  type TxnResponse,
   type TxnOp,
-  trustedAuthorities,
+  getTrustedCaCertificates,
 } from "../../model/index.ts";
 import type { Requester } from "../access/gate.ts";
 import { sortedByDistance } from "../near.ts";
@@ -26,12 +26,12 @@ import { checkTxnReadSize } from "./txn-size.ts";
 
 /** The methods that read replicated state and return an index. */
 export type ReadMethodName = MethodsBy<"state">;
-export type ValueOf<M extends ReadMethodName> = ResponseOf<M> extends Read<infer V> ? V : never;
+export type ValueOf<M extends ReadMethodName> = MethodResponse<M> extends ReadResponse<infer V> ? V : never;
 /**
  * `requester` is set when ACLs are enabled, so that paginated reads can skip hidden rows. The ACL
  * filter still runs on every response.
  */
-type Reader<M extends ReadMethodName> = (state: StateStore, request: RequestOf<M>, watch?: WatchSet, requester?: Requester) => Indexed<ValueOf<M>>;
+type Reader<M extends ReadMethodName> = (state: StateStore, request: MethodRequest<M>, watch?: WatchSet, requester?: Requester) => Indexed<ValueOf<M>>;
 
 /**
  * The handlers that evaluate each read against local state. Consistency and blocking are handled in
@@ -69,7 +69,7 @@ export const READ_HANDLERS: { readonly [M in ReadMethodName]: Reader<M> } = {
   },
   "Swarm.Authorities": (state, _request, watch) => {
     const { index, value: cluster } = state.swarm.cluster(watch);
-    return { index, value: cluster === undefined ? [] : trustedAuthorities(cluster) };
+    return { index, value: cluster === undefined ? [] : getTrustedCaCertificates(cluster) };
   },
   "Swarm.Restricted": (state, _request, watch) => {
     const { index, value: cluster } = state.swarm.cluster(watch);
@@ -105,7 +105,7 @@ function nodeName({ node }: { readonly node: CatalogNode }): string {
   return node.node;
 }
 
-function readTxn(state: StateStore, ops: readonly TxnOp[]): Indexed<TxnAnswer> {
+function readTxn(state: StateStore, ops: readonly TxnOp[]): Indexed<TxnResponse> {
   checkTxnReadSize(state, ops);
   const { errors } = normalizeTxn(ops);
   return errors.length === 0 ? state.readTxn(ops) : { ...state.readTxn([]), value: { results: [], errors } };

@@ -2,12 +2,12 @@ import { KvorumError } from "../../lib/util/errors.ts";
 import type { JsonObject } from "../../lib/util/json.ts";
 import {
   type Check,
-  instanceFault,
-  listed,
-  nodeFault,
+  getServiceInstanceError,
+  formatErrorList,
+  getCatalogNodeError,
   type Registration,
   type ServiceInstance,
-  serviceFaults,
+  getMeshServiceErrors,
   type TxnError,
   type TxnOp,
 } from "../../model/index.ts";
@@ -19,7 +19,7 @@ export function normalizeRegistration(input: Registration): Registration {
   const { node, skipNodeUpdate } = input;
   if (node.node === "") throw new KvorumError("internal", "Must provide node");
   if (node.address === "" && !skipNodeUpdate) throw new KvorumError("internal", "Must provide address if SkipNodeUpdate is not set");
-  throwIfInvalid(nodeFault(node));
+  throwIfInvalid(getCatalogNodeError(node));
   const { service } = input;
   return {
     node,
@@ -53,7 +53,7 @@ function normalizeOp(op: TxnOp): TxnOp {
     }
     case "node":
       if (op.verb === "get") return op;
-      throwIfInvalid(nodeFault(op.node));
+      throwIfInvalid(getCatalogNodeError(op.node));
       return op;
     case "service":
       return op.verb === "get" ? op : { ...op, service: normalizeService(op.service) };
@@ -66,7 +66,7 @@ function normalizeOp(op: TxnOp): TxnOp {
 
 /** Validates a service and defaults its ID to its name. */
 function normalizeService(service: Unindexed<ServiceInstance>): Unindexed<ServiceInstance> {
-  throwIfInvalid(validateMeshSettings(service) ?? instanceFault(service));
+  throwIfInvalid(validateMeshSettings(service) ?? getServiceInstanceError(service));
   return service.id === "" ? { ...service, id: service.service } : service;
 }
 
@@ -78,7 +78,7 @@ function normalizeCheck(check: Unindexed<Check>): Unindexed<Check> {
 function validateMeshSettings({ kind, port, proxy, connect }: Unindexed<ServiceInstance>): string | undefined {
   const settings = proxy as JsonObject | undefined; // decoded by `model/json`
   const native = (connect as JsonObject | undefined)?.["Native"] === true;
-  return listed(serviceFaults({ kind, port, proxy: settings, connect: { native, sidecar: undefined } }, ""));
+  return formatErrorList(getMeshServiceErrors({ kind, port, proxy: settings, connect: { native, sidecar: undefined } }, ""));
 }
 
 function throwIfInvalid(problem: string | undefined): void {

@@ -10,13 +10,13 @@ import {
   serviceNodeRow,
   serviceRow,
 } from "../../model/filter/index.ts";
-import type { ReadOptions, RequestOf } from "../../model/index.ts";
+import type { ReadOptions, MethodRequest } from "../../model/index.ts";
 import { createInstancePaginator } from "./instance-page.ts";
 import type { ReadMethodName, ValueOf } from "./reads.ts";
 
 /** Filters or paginates the result of a read. */
 type Selection<M extends ReadMethodName> = (value: ValueOf<M>) => ValueOf<M>;
-type Selector<M extends ReadMethodName> = (filters: FilterCache, request: RequestOf<M>) => Selection<M> | undefined;
+type Selector<M extends ReadMethodName> = (filters: FilterCache, request: MethodRequest<M>) => Selection<M> | undefined;
 
 /** The reads that support filters. Other reads ignore them, as in Consul. */
 const SELECTORS: { readonly [M in ReadMethodName]?: Selector<M> } = {
@@ -44,7 +44,7 @@ export function supportsSelection(method: ReadMethodName): boolean {
  * Returns the request's selection function, or `undefined` to select everything. Throws `internal`
  * with Consul's message if the filter is invalid.
  */
-export function compileSelection<M extends ReadMethodName>(method: M, request: RequestOf<M>, filters: FilterCache): Selection<M> | undefined {
+export function compileSelection<M extends ReadMethodName>(method: M, request: MethodRequest<M>, filters: FilterCache): Selection<M> | undefined {
   try {
     return SELECTORS[method]?.(filters, request);
   } catch (error) {

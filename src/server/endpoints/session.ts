@@ -1,6 +1,6 @@
 import { DurationError, formatDurationMs, parseDuration } from "../../lib/util/duration.ts";
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { RequestOf, Session, SessionBehavior } from "../../model/index.ts";
+import type { MethodRequest, Session, SessionBehavior } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
 import type { SessionTimers } from "../leader/session-ttl.ts";
 import { MAX_SESSION_TTL_MS } from "../limits.ts";
@@ -10,7 +10,7 @@ import { newUuid } from "../uuid.ts";
  * Creates a session and returns its generated ID. Validation errors for the TTL and behavior match
  * Consul's.
  */
-export async function createSession(context: ServerContext, { session }: RequestOf<"Session.Create">): Promise<string> {
+export async function createSession(context: ServerContext, { session }: MethodRequest<"Session.Create">): Promise<string> {
   if (session.node === "") throw new KvorumError("internal", "Must provide Node");
   const behavior = parseBehavior(session.behavior);
   checkTtl(session.ttl, context.settings.sessionTtlMinMs);
@@ -28,7 +28,7 @@ function parseBehavior(text: string): SessionBehavior {
   throw new KvorumError("internal", `Invalid Behavior setting '${text}'`);
 }
 
-export async function destroySession(context: ServerContext, { id }: RequestOf<"Session.Destroy">): Promise<void> {
+export async function destroySession(context: ServerContext, { id }: MethodRequest<"Session.Destroy">): Promise<void> {
   if (id === "") throw new KvorumError("internal", "Must provide ID");
   // A malformed id is an error; an unknown one is not.
   context.state.sessions.get(id);
@@ -42,7 +42,7 @@ export async function destroySession(context: ServerContext, { id }: RequestOf<"
  * Resets a session's TTL. Does not write to the log, because only the leader tracks TTLs. A session
  * that is already being destroyed cannot be renewed.
  */
-export async function renewSession(context: ServerContext, timers: SessionTimers, { id }: RequestOf<"Session.Renew">): Promise<Session | undefined> {
+export async function renewSession(context: ServerContext, timers: SessionTimers, { id }: MethodRequest<"Session.Renew">): Promise<Session | undefined> {
   const startedAt = context.platform.clock.now();
   do {
     await timers.waitForPendingDestroy(id);

@@ -1,7 +1,7 @@
 import type { Clock } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
 import { ByteCollector } from "../../lib/util/byte-collector.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { asIndex, asTerm } from "../../lib/util/ids.ts";
 import type { Streams } from "../../model/index.ts";
 import { propose, type ServerContext, unwrapOutcome } from "../context.ts";
@@ -123,8 +123,8 @@ export async function abortAbandonedRestore(context: ServerContext): Promise<voi
   try {
     await propose(context, "restore", { step: "abort", id });
   } catch (error) {
-    passBugs(error);
-    context.logger.warn("Failed to abort the incomplete restore", { error: messageOf(error) });
+    crashOnBug(error);
+    context.logger.warn("Failed to abort the incomplete restore", { error: getErrorMessage(error) });
   }
 }
 

@@ -1,5 +1,5 @@
 import { KvorumError } from "../../lib/util/errors.ts";
-import type { MethodName, MethodsBy, RequestOf, ResponseOf } from "../../model/index.ts";
+import type { MethodName, MethodsBy, MethodRequest, MethodResponse } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
 import { readJournal } from "../journal.ts";
 import type { AclReplicator } from "../leader/acl-replication.ts";
@@ -44,7 +44,7 @@ export interface LeaderDeps {
   readonly orchestrator: OrchestratorService | undefined;
 }
 
-export const LOCAL_HANDLERS: { readonly [M in LocalMethodName]: (context: ServerContext, request: RequestOf<M>) => ResponseOf<M> | Promise<ResponseOf<M>> } = {
+export const LOCAL_HANDLERS: { readonly [M in LocalMethodName]: (context: ServerContext, request: MethodRequest<M>) => MethodResponse<M> | Promise<MethodResponse<M>> } = {
   "Catalog.Datacenters": ({ pools }) => pools.datacenters(),
   "Coordinate.Datacenters": ({ pools }) => pools.datacenterCoordinates(),
   "Event.Fire": fireEvent,
@@ -58,7 +58,7 @@ export const LOCAL_HANDLERS: { readonly [M in LocalMethodName]: (context: Server
   "Status.Pledge": ({ promises }, request) => promises.requestPromise(request),
 };
 
-export type LeaderEndpoint<M extends LeaderMethodName> = (deps: LeaderDeps, request: RequestOf<M>) => ResponseOf<M> | Promise<ResponseOf<M>>;
+export type LeaderEndpoint<M extends LeaderMethodName> = (deps: LeaderDeps, request: MethodRequest<M>) => MethodResponse<M> | Promise<MethodResponse<M>>;
 
 export const LEADER_HANDLERS: { readonly [M in LeaderMethodName]: LeaderEndpoint<M> } = {
   "KV.Apply": ({ context }, request) => applyKv(context, request),

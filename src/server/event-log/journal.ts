@@ -1,4 +1,4 @@
-import type { Happening, JournalEvent, JournalPage, JournalRequest } from "../../model/index.ts";
+import type { JournalPayload, JournalEvent, JournalPage, JournalRequest } from "../../model/index.ts";
 import { KeyRing } from "./key-ring.ts";
 import { MAX_BUFFER_BYTES, MAX_BUFFER_EVENTS } from "./limits.ts";
 import { Ring } from "./ring.ts";
@@ -23,7 +23,7 @@ export class Journal {
     this.#wall = wall;
   }
 
-  record(what: Happening): void {
+  record(what: JournalPayload): void {
     this.#last += 1;
     if (what.kind === "key") this.#keys.push(this.#last, this.#wall(), what);
     else this.#others.push({ id: this.#last, at: this.#wall(), what });
@@ -34,7 +34,7 @@ export class Journal {
    * Returns the events that match the request and pass `isVisible`. Includes values only if
    * requested.
    */
-  read({ journal, after, limit, kinds, key, values }: JournalRequest, isVisible: (what: Happening) => boolean): JournalPage {
+  read({ journal, after, limit, kinds, key, values }: JournalRequest, isVisible: (what: JournalPayload) => boolean): JournalPage {
     const isSameJournal = journal === "" || journal === this.id;
     const from = isSameJournal ? after : 0;
     const isWanted = ({ what }: JournalEvent): boolean =>
@@ -82,7 +82,7 @@ function findNewest(
  * Returns true if the event affects the key. This includes deletion of a tree that contains the
  * key.
  */
-function affectsKey(what: Happening, key: string, isExact: boolean): boolean {
+function affectsKey(what: JournalPayload, key: string, isExact: boolean): boolean {
   if (what.kind !== "key") return false;
   if (what.change === "delete-tree") return key.startsWith(what.key) || (!isExact && what.key.startsWith(key));
   return isExact ? what.key === key : what.key.startsWith(key);

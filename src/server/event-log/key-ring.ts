@@ -1,7 +1,7 @@
 import type { ByteString } from "../../lib/util/byte-string.ts";
-import type { JournalEvent, KeyHappening } from "../../model/index.ts";
+import type { JournalEvent, KeyJournalPayload } from "../../model/index.ts";
 
-const CHANGES: readonly KeyHappening["change"][] = ["set", "lock", "unlock", "delete", "delete-tree"];
+const CHANGES: readonly KeyJournalPayload["change"][] = ["set", "lock", "unlock", "delete", "delete-tree"];
 
 /**
  * A ring buffer for key write events, bounded in length and bytes. It stores columns instead of
@@ -39,7 +39,7 @@ export class KeyRing {
     this.#before = new Array<ByteString | undefined>(length).fill(undefined);
   }
 
-  push(id: number, at: number, { key, change, index, value, before }: KeyHappening): void {
+  push(id: number, at: number, { key, change, index, value, before }: KeyJournalPayload): void {
     const slot = this.#next;
     const size = key.length + byteLength(value) + byteLength(before);
     this.#bytes += size;
@@ -60,7 +60,7 @@ export class KeyRing {
   *[Symbol.iterator](): Generator<JournalEvent> {
     for (let back = 1; back <= this.#count; back++) {
       const slot = (this.#next - back + this.#length) % this.#length;
-      const what: KeyHappening = {
+      const what: KeyJournalPayload = {
         kind: "key",
         key: this.#keys[slot] as ByteString,
         change: CHANGES[this.#changes[slot] ?? 0] ?? "set",

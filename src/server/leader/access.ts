@@ -1,6 +1,6 @@
 import { pause } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { type AclChange, ANONYMOUS_SECRET, ANONYMOUS_TOKEN_ID, MANAGEMENT_POLICY_ID } from "../../model/index.ts";
 import type { ServerContext } from "../context.ts";
@@ -39,8 +39,8 @@ export async function startAclMaintenance(context: ServerContext, term: Scope): 
     while (!term.closed) {
       await pause(clock, TOKEN_GC_INTERVAL_MS, term.signal);
       await deleteStaleTokens(context).catch((error: unknown) => {
-        passBugs(error);
-        context.logger.warn("Failed to delete expired or orphaned tokens", { error: messageOf(error) });
+        crashOnBug(error);
+        context.logger.warn("Failed to delete expired or orphaned tokens", { error: getErrorMessage(error) });
       });
     }
   });

@@ -1,6 +1,6 @@
 import { pause } from "../../lib/platform/index.ts";
 import { deepEqual } from "../../lib/util/deep-equal.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { asPromise } from "../../lib/util/later.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { AclChange, AclReplication, AclRows, Backend } from "../../model/index.ts";
@@ -72,7 +72,7 @@ export class AclReplicator {
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
         this.#lastError = platform.clock.wall();
-        if (lastLoggedError !== error.message) logger.warn("Failed to replicate ACLs from the primary datacenter", { table, error: messageOf(error) });
+        if (lastLoggedError !== error.message) logger.warn("Failed to replicate ACLs from the primary datacenter", { table, error: getErrorMessage(error) });
         lastLoggedError = error.message;
         await pause(platform.clock, ACL_REPLICATION_RETRY_MS, signal);
       }

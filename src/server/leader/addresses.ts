@@ -1,5 +1,5 @@
-import { Recurring, untilAligned } from "../../lib/platform/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { RecurringTask, msUntilNextPeriod } from "../../lib/platform/index.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
 import { ADDRESS_CHECK_INTERVAL_MS } from "../limits.ts";
@@ -16,11 +16,11 @@ export class ServerAddressUpdater {
   }
 
   start(term: Scope): void {
-    const loop = new Recurring({
+    const loop = new RecurringTask({
       clock: this.#context.platform.clock,
       run: () => this.#updateAddresses(),
-      pauseMs: () => untilAligned(this.#context.platform.clock.now(), ADDRESS_CHECK_INTERVAL_MS),
-      failed: (error) => this.#context.logger.warn("Failed to update a server's address", { error: messageOf(error) }),
+      pauseMs: () => msUntilNextPeriod(this.#context.platform.clock.now(), ADDRESS_CHECK_INTERVAL_MS),
+      failed: (error) => this.#context.logger.warn("Failed to update a server's address", { error: getErrorMessage(error) }),
     });
     term.use(loop).next(0);
   }

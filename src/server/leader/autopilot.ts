@@ -1,6 +1,6 @@
-import { Recurring } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { RecurringTask } from "../../lib/platform/index.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { NodeId } from "../../lib/util/ids.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { AutopilotConfig, OperatorHealth, ServerHealth, ServerStats } from "../../model/index.ts";
@@ -43,14 +43,14 @@ export class Autopilot {
     this.#loggedErrors.clear();
     const { clock } = this.#context.platform;
     let dueAt = 0;
-    const rounds = new Recurring({
+    const rounds = new RecurringTask({
       clock,
       run: () => {
         dueAt = clock.now() + AUTOPILOT_INTERVAL_MS;
         return this.#runRound(term);
       },
       pauseMs: () => Math.max(0, dueAt - clock.now()),
-      failed: (error) => this.#context.logger.warn("Autopilot round failed", { error: messageOf(error) }),
+      failed: (error) => this.#context.logger.warn("Autopilot round failed", { error: getErrorMessage(error) }),
     });
     term.use(rounds).next(0);
     // Run a round shortly after a membership change, giving the server time to learn of it.
@@ -103,8 +103,8 @@ export class Autopilot {
     try {
       return await this.#context.rpc.call({ id: member.id, address: member.address }, "Status.Server", {});
     } catch (error) {
-      passBugs(error);
-      this.#context.logger.debug("Failed to fetch server health", { server: member.name, error: messageOf(error) });
+      crashOnBug(error);
+      this.#context.logger.debug("Failed to fetch server health", { server: member.name, error: getErrorMessage(error) });
       return undefined;
     }
   }

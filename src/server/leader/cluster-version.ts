@@ -1,7 +1,7 @@
 import type { ServerEntry } from "../../cluster/raft/index.ts";
 import { pause } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
 import { VERSION_NEGOTIATION_MS, VERSION_POLL_MS } from "../limits.ts";
@@ -21,8 +21,8 @@ export function raiseClusterVersion(context: ServerContext, term: Scope): void {
       try {
         await negotiate(context, signal);
       } catch (error) {
-        passBugs(error);
-        logger.debug("Failed to determine the cluster version", { error: messageOf(error) });
+        crashOnBug(error);
+        logger.debug("Failed to determine the cluster version", { error: getErrorMessage(error) });
       }
       await pause(platform.clock, VERSION_POLL_MS, signal);
     }
@@ -42,8 +42,8 @@ export function requireVersion(context: ServerContext, since: number, duty: Lead
       try {
         return await duty.start(term);
       } catch (error) {
-        passBugs(error);
-        logger.warn("Failed to start a leader task; retrying", { duty: duty.name, error: messageOf(error) });
+        crashOnBug(error);
+        logger.warn("Failed to start a leader task; retrying", { duty: duty.name, error: getErrorMessage(error) });
       }
     }
   };

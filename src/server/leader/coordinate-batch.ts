@@ -1,6 +1,6 @@
 import type { Deadline } from "../../cluster/rpc/index.ts";
-import { inBackground } from "../../lib/util/background.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { runInBackground } from "../../lib/util/background.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { NodeCoordinate } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
@@ -45,7 +45,7 @@ export class CoordinateBatch {
     this.#pending.clear();
     for (let at = 0; at < updates.length; at += COORDINATE_BATCH_SIZE) {
       const written = propose(this.#context, "coordinates.update", { updates: updates.slice(at, at + COORDINATE_BATCH_SIZE) });
-      inBackground(written, (error) => this.#context.logger.warn("Failed to write coordinates", { error: messageOf(error) }));
+      runInBackground(written, (error) => this.#context.logger.warn("Failed to write coordinates", { error: getErrorMessage(error) }));
     }
   }
 }

@@ -1,7 +1,7 @@
-import { parseAddress, pause, Recurring, untilAligned } from "../../lib/platform/index.ts";
+import { parseAddress, pause, RecurringTask, msUntilNextPeriod } from "../../lib/platform/index.ts";
 import { unreachable } from "../../lib/util/assert.ts";
-import { inBackground } from "../../lib/util/background.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { runInBackground } from "../../lib/util/background.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { isSameUuid } from "../../lib/util/uuid.ts";
 import type { CatalogNode, Check, Registration, ServiceInstance } from "../../model/index.ts";
@@ -58,8 +58,8 @@ export class MemberReconciler {
       }
       this.trigger(term);
     };
-    const failed = (error: unknown): void => this.#context.logger.warn("Failed to read the member list", { error: messageOf(error) });
-    term.use(new Recurring({ clock, run: poll, pauseMs: () => untilAligned(clock.now(), MEMBER_CHECK_INTERVAL_MS), failed })).next(0);
+    const failed = (error: unknown): void => this.#context.logger.warn("Failed to read the member list", { error: getErrorMessage(error) });
+    term.use(new RecurringTask({ clock, run: poll, pauseMs: () => msUntilNextPeriod(clock.now(), MEMBER_CHECK_INTERVAL_MS), failed })).next(0);
     term.use(this.#context.members.onChange(() => this.trigger(term)));
     term.defer(() => {
       this.#resetCache();
@@ -91,9 +91,9 @@ export class MemberReconciler {
     const ended = run().finally(() => {
       this.#running = false;
     });
-    inBackground(ended, (error) => {
+    runInBackground(ended, (error) => {
       this.#resetCache();
-      if (!term.closed) this.#context.logger.warn("Failed to reconcile the catalog with the member list", { error: messageOf(error) });
+      if (!term.closed) this.#context.logger.warn("Failed to reconcile the catalog with the member list", { error: getErrorMessage(error) });
     });
   }
 

@@ -1,5 +1,5 @@
-import { Recurring } from "../../lib/platform/index.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { RecurringTask } from "../../lib/platform/index.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { propose, type ServerContext } from "../context.ts";
 import { REMOVAL_GC_INTERVAL_MS, REMOVAL_TTL_MS } from "../limits.ts";
@@ -10,7 +10,7 @@ import { REMOVAL_GC_INTERVAL_MS, REMOVAL_TTL_MS } from "../limits.ts";
  */
 export function reapRemovals(context: ServerContext, term: Scope): void {
   const { clock } = context.platform;
-  const loop = new Recurring({
+  const loop = new RecurringTask({
     clock,
     run: async () => {
       const before = clock.wall() - REMOVAL_TTL_MS;
@@ -18,7 +18,7 @@ export function reapRemovals(context: ServerContext, term: Scope): void {
       if (oldest !== undefined && oldest < before) await propose(context, "catalog.reap", { before });
     },
     pauseMs: () => REMOVAL_GC_INTERVAL_MS,
-    failed: (error) => context.logger.warn("Failed to delete expired catalog removal records", { error: messageOf(error) }),
+    failed: (error) => context.logger.warn("Failed to delete expired catalog removal records", { error: getErrorMessage(error) }),
   });
   term.use(loop).next(0);
 }

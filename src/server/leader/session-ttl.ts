@@ -1,7 +1,7 @@
 import type { Deadline, Deadlines } from "../../cluster/rpc/index.ts";
 import { LostTime } from "../../lib/platform/index.ts";
 import { parseDurationMs } from "../../lib/util/duration.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import type { Session } from "../../model/index.ts";
 import { propose, type ServerContext } from "../context.ts";
@@ -91,7 +91,7 @@ export class SessionTimers {
       },
       (error: unknown) => {
         if (!this.#running) return;
-        this.#context.logger.error("Failed to destroy expired session", { session: id, error: messageOf(error) });
+        this.#context.logger.error("Failed to destroy expired session", { session: id, error: getErrorMessage(error) });
         if (attempt + 1 < MAX_INVALIDATE_ATTEMPTS && !this.#timers.has(id)) this.#schedule(id, INVALIDATE_RETRY_MS * 2 ** attempt, attempt + 1);
       },
     );

@@ -1,6 +1,6 @@
 import { pause } from "../../lib/platform/index.ts";
-import { passBugs } from "../../lib/util/assert.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { crashOnBug } from "../../lib/util/assert.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import { Scope } from "../../lib/util/scope.ts";
 import type { ServerContext } from "../context.ts";
 import { LEADER_TASKS_RETRY_MS, VERSION_NEGOTIATION_MS } from "../limits.ts";
@@ -76,7 +76,7 @@ export class LeaderTaskRunner implements AsyncDisposable {
   }
 
   #begin(): void {
-    const scope = new Scope((name, error) => this.#context.logger.error("Leader task failed", { duty: name, error: messageOf(error) }));
+    const scope = new Scope((name, error) => this.#context.logger.error("Leader task failed", { duty: name, error: getErrorMessage(error) }));
     this.#term = scope;
     this.#started = this.#start(scope);
     scope.spawn("start", () => this.#started);
@@ -93,9 +93,9 @@ export class LeaderTaskRunner implements AsyncDisposable {
         for (const duty of this.#tasks) if (!scope.closed) await duty.start(scope);
         return;
       } catch (error) {
-        passBugs(error);
+        crashOnBug(error);
         if (scope.closed) return;
-        this.#context.logger.warn("Failed to start leader tasks; retrying", { error: messageOf(error) });
+        this.#context.logger.warn("Failed to start leader tasks; retrying", { error: getErrorMessage(error) });
         await pause(this.#context.platform.clock, LEADER_TASKS_RETRY_MS, scope.signal);
       }
     }
@@ -119,8 +119,8 @@ export class LeaderTaskRunner implements AsyncDisposable {
     if (scope === undefined) return;
     this.#term = undefined;
     this.#ended = scope[Symbol.asyncDispose]().catch((error: unknown) => {
-      passBugs(error);
-      this.#context.logger.error("Leader tasks did not stop cleanly", { error: messageOf(error) });
+      crashOnBug(error);
+      this.#context.logger.error("Leader tasks did not stop cleanly", { error: getErrorMessage(error) });
     });
   }
 }

@@ -1,6 +1,6 @@
 import type { Deadline } from "../../cluster/rpc/index.ts";
-import { inBackground } from "../../lib/util/background.ts";
-import { messageOf } from "../../lib/util/errors.ts";
+import { runInBackground } from "../../lib/util/background.ts";
+import { getErrorMessage } from "../../lib/util/errors.ts";
 import type { Scope } from "../../lib/util/scope.ts";
 import { propose, type ServerContext } from "../context.ts";
 import { TOMBSTONE_GRANULARITY_MS, TOMBSTONE_TTL_MS } from "../limits.ts";
@@ -59,6 +59,6 @@ export class TombstoneGc {
     const { clock } = this.#context.platform;
     const startedAt = clock.now();
     const reaped = propose(this.#context, "kv.reap", { upTo: bin.upTo }).then(() => this.#context.meters.reap.observe(clock.now() - startedAt));
-    inBackground(reaped, (error) => this.#context.logger.warn("Failed to delete tombstones", { upTo: bin.upTo, error: messageOf(error) }));
+    runInBackground(reaped, (error) => this.#context.logger.warn("Failed to delete tombstones", { upTo: bin.upTo, error: getErrorMessage(error) }));
   }
 }

@@ -4,7 +4,7 @@ import { pipeline, Readable } from "node:stream";
 import { createGunzip, type Gunzip } from "node:zlib";
 import { type Extract, extract } from "tar-stream";
 import type { Files, FileWriter } from "../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { waitForDrain } from "./drained.ts";
 import { MAX_STATE_BYTES, MAX_TEXT_BYTES } from "./limits.ts";
 import { type ArchiveHeader, decodeMeta } from "./meta.ts";
@@ -136,7 +136,7 @@ class ArchiveReader {
     try {
       return decodeMeta(this.#meta ?? Buffer.alloc(0));
     } catch (error) {
-      throw invalidSnapshotError(`failed to decode snapshot metadata: ${messageOf(error)}`, error);
+      throw invalidSnapshotError(`failed to decode snapshot metadata: ${getErrorMessage(error)}`, error);
     }
   }
 }
@@ -195,7 +195,7 @@ function invalidSnapshotError(reason: string, cause?: unknown): KvorumError {
 
 /** Translates Node's gzip and tar errors to Go's error messages. */
 function toGoZlibMessage(error: unknown): string {
-  const message = messageOf(error);
+  const message = getErrorMessage(error);
   if (/unexpected end of (file|data)/i.test(message)) return "unexpected EOF";
   if (/incorrect header check|unknown compression method/.test(message)) return "gzip: invalid header";
   if (/incorrect (data|length) check|invalid|distance|code/.test(message)) return "gzip: invalid checksum";

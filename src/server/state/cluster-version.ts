@@ -1,4 +1,4 @@
-import { count, record } from "../../lib/util/shape.ts";
+import { count, record } from "../../lib/util/schema.ts";
 import type { Tables } from "./tables/tables.ts";
 
 /** Body of `version.raise`, which the leader writes once every server has reported `version`. */

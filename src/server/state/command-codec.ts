@@ -1,7 +1,7 @@
 import { BugError } from "../../lib/util/assert.ts";
-import { KvorumError, messageOf } from "../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../lib/util/errors.ts";
 import { decodeMsgpack, encodeMsgpack } from "../../lib/util/msgpack.ts";
-import type { Shape } from "../../lib/util/shape.ts";
+import type { Schema } from "../../lib/util/schema.ts";
 import { versionRaiseSchema } from "./cluster-version.ts";
 import { COMMANDS, type Command, type CommandBodies, type CommandType } from "./commands.ts";
 import { downgradeBody, hasVersionedFields, upgradeRequiredError } from "./downgrade.ts";
@@ -10,7 +10,7 @@ import { restoreStepSchema } from "./restore-step.ts";
 
 interface CommandEncoding {
   readonly number: number;
-  readonly body: Shape<unknown>;
+  readonly body: Schema<unknown>;
   readonly pack?: (body: never) => unknown;
   readonly packedSince?: number;
   readonly since: number;
@@ -92,6 +92,6 @@ function verifyDecodable(entry: Uint8Array): Command | undefined {
   try {
     return decodeCommand(entry);
   } catch (error) {
-    throw new KvorumError("internal", `Cannot write data that could not be read back: ${messageOf(error)}`, { cause: error });
+    throw new KvorumError("internal", `Cannot write data that could not be read back: ${getErrorMessage(error)}`, { cause: error });
   }
 }

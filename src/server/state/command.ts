@@ -1,4 +1,4 @@
-import type { Shape } from "../../lib/util/shape.ts";
+import type { Schema } from "../../lib/util/schema.ts";
 import { DONE, type Outcome } from "./outcome.ts";
 import type { WriteTx } from "./tx.ts";
 
@@ -13,7 +13,7 @@ export interface CommandDefinition<Body, Result> {
    * Decodes the body. Timestamps and IDs must be in the body, because `apply` has no clock or
    * randomness.
    */
-  readonly body: Shape<Body>;
+  readonly body: Schema<Body>;
   /**
    * Must be synchronous and depend only on the tables and the body, so that all servers agree.
    * Throwing `CommandRejectedError` rolls back all changes.

@@ -1,5 +1,5 @@
 import type { ByteString } from "../../lib/util/byte-string.ts";
-import type { Happening, Session } from "../../model/index.ts";
+import type { JournalPayload, Session } from "../../model/index.ts";
 
 /** An event that a commit emits in addition to its result. Every server emits the same events. */
 export type StateEvent =
@@ -14,6 +14,6 @@ export type StateEvent =
   /** Tombstones were created at this index. `kv.reap` deletes them later. */
   | { readonly kind: "tombstone"; readonly index: number }
   /** An event to record in the journal. */
-  | { readonly kind: "happened"; readonly what: Happening }
+  | { readonly kind: "happened"; readonly what: JournalPayload }
   /** The state was replaced, which invalidates all earlier events. */
   | { readonly kind: "restored" };

@@ -1,4 +1,4 @@
-import { bytes, oneOf, optional, record, type Shape, text, variants, whole } from "../../lib/util/shape.ts";
+import { bytes, oneOf, optional, record, type Schema, text, variants, integer } from "../../lib/util/schema.ts";
 
 /** The log version that introduced the `keep` field of the commit step. */
 export const KEEP_MEMBERSHIP_VERSION = 2;
@@ -24,13 +24,13 @@ export type RestoreStep =
   | { readonly step: "commit"; readonly id: string; readonly chunks: number; readonly keep?: KeepOptions | undefined }
   | { readonly step: "abort"; readonly id: string };
 
-export const restoreStepSchema: Shape<RestoreStep> = variants<RestoreStep>("step", {
+export const restoreStepSchema: Schema<RestoreStep> = variants<RestoreStep>("step", {
   begin: record<RestoreStep & { readonly step: "begin" }>({ step: oneOf("begin"), id: text }),
-  chunk: record<RestoreStep & { readonly step: "chunk" }>({ step: oneOf("chunk"), id: text, number: whole, bytes }),
+  chunk: record<RestoreStep & { readonly step: "chunk" }>({ step: oneOf("chunk"), id: text, number: integer, bytes }),
   commit: record<RestoreStep & { readonly step: "commit" }>({
     step: oneOf("commit"),
     id: text,
-    chunks: whole,
+    chunks: integer,
     keep: optional(record<KeepOptions>({ tokenId: text })),
   }),
   abort: record<RestoreStep & { readonly step: "abort" }>({ step: oneOf("abort"), id: text }),

@@ -1,6 +1,6 @@
 import { KvorumError } from "../../lib/util/errors.ts";
 import { decodeMsgpack } from "../../lib/util/msgpack.ts";
-import { bytes, record, text, whole } from "../../lib/util/shape.ts";
+import { bytes, record, text, integer } from "../../lib/util/schema.ts";
 import { FIRST_RECORDED_VERSION } from "./cluster-version.ts";
 import { SNAPSHOT_CHUNK_BYTES } from "./limits.ts";
 import { END_RECORD, HEADER_RECORD, RecordReader, SNAPSHOT_FORMAT, type SnapshotRecord, STAGED_RECORD } from "./snapshot-format.ts";
@@ -33,10 +33,10 @@ interface Staged {
   readonly id: string;
   readonly bytes: Uint8Array;
 }
-const headerSchema = record<Header>({ format: whole, index: whole, ahead: (value, path) => (value === undefined ? 0 : whole(value, path)) });
-const formatSchema = record<Pick<Header, "format">>({ format: whole });
+const headerSchema = record<Header>({ format: integer, index: integer, ahead: (value, path) => (value === undefined ? 0 : integer(value, path)) });
+const formatSchema = record<Pick<Header, "format">>({ format: integer });
 const stagedSchema = record<Staged>({ id: text, bytes });
-const endSchema = record<{ readonly records: number }>({ records: whole });
+const endSchema = record<{ readonly records: number }>({ records: integer });
 
 /** Takes a snapshot synchronously by freezing the roots of the trees. */
 export function takeSnapshot(

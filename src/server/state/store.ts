@@ -1,5 +1,5 @@
 import { assert, unreachable } from "../../lib/util/assert.ts";
-import type { AutopilotConfig, TxnAnswer, TxnOp } from "../../model/index.ts";
+import type { AutopilotConfig, TxnResponse, TxnOp } from "../../model/index.ts";
 import { versionOfTables } from "./cluster-version.ts";
 import type { CommandDefinition } from "./command.ts";
 import { decodeCommand } from "./command-codec.ts";
@@ -118,7 +118,7 @@ export class StateStore implements ReadSource {
   }
 
   /** Runs a read-only transaction and returns the result with the state's last index. */
-  readTxn(ops: readonly TxnOp[]): Indexed<TxnAnswer> {
+  readTxn(ops: readonly TxnOp[]): Indexed<TxnResponse> {
     assert(ops.every(isReadOnlyOp), "a read-only transaction does not write");
     return indexed(this.#lastIndex, runTxn(new WriteTx(this.#tables, this.#lastIndex, this.#recordedVersion), ops));
   }

@@ -1,5 +1,5 @@
 import { goQuote } from "../../lib/util/go-quote.ts";
-import { type CatalogNode, type TxnResult, uuidFault } from "../../model/index.ts";
+import { type CatalogNode, type TxnResult, getUuidError } from "../../model/index.ts";
 import { CommandRejectedError } from "./outcome.ts";
 import { type CatalogCheckInput, deleteCheck, ensureCheck, findCheck } from "./tables/checks.ts";
 import { type CatalogNodeInput, deleteNode, ensureNode, findNode, findNodeById } from "./tables/nodes.ts";
@@ -65,7 +65,7 @@ export function checkTarget(tx: WriteTx, input: CatalogCheckInput, removedAt: nu
 }
 
 function nodeById(tx: WriteTx, id: string): CatalogNode | undefined {
-  const problem = uuidFault(id);
+  const problem = getUuidError(id);
   if (problem !== undefined) throw new CommandRejectedError(`node lookup by ID failed, wrong UUID: ${problem} for '${id}'`);
   return findNodeById(tx.tables, id);
 }

@@ -1,14 +1,14 @@
 import { BugError, unreachable } from "../../lib/util/assert.ts";
 import type { ByteString } from "../../lib/util/byte-string.ts";
 import { goQuote, goQuoteBytes } from "../../lib/util/go-quote.ts";
-import { list, record, whole } from "../../lib/util/shape.ts";
+import { list, record, integer } from "../../lib/util/schema.ts";
 import {
   type CatalogVerb,
   type KvEntry,
   type KvRead,
   type KvWrite,
-  opShape,
-  type TxnAnswer,
+  txnOpSchema,
+  type TxnResponse,
   type TxnError,
   type TxnOp,
   type TxnResult,
@@ -23,7 +23,7 @@ export const TXN_COMMANDS = {
   txn: defineCommand({
     number: 7,
     since: 0,
-    body: record<{ readonly ops: readonly TxnOp[] }>({ ops: list(opShape) }),
+    body: record<{ readonly ops: readonly TxnOp[] }>({ ops: list(txnOpSchema) }),
     apply: (tx, { ops }) => runTxn(tx, ops),
   }),
   /**
@@ -32,7 +32,7 @@ export const TXN_COMMANDS = {
   "txn.remove": defineCommand({
     number: 16,
     since: 0,
-    body: record<{ readonly ops: readonly TxnOp[]; readonly at: number }>({ ops: list(opShape), at: whole }),
+    body: record<{ readonly ops: readonly TxnOp[]; readonly at: number }>({ ops: list(txnOpSchema), at: integer }),
     apply: (tx, { ops, at }) => runTxn(tx, ops, at),
   }),
 };
@@ -43,7 +43,7 @@ export const TXN_COMMANDS = {
  * If `removedAt` (Unix time in milliseconds) is set, deletions of services and checks are recorded
  * as removals.
  */
-export function runTxn(tx: WriteTx, ops: readonly TxnOp[], removedAt?: number): TxnAnswer {
+export function runTxn(tx: WriteTx, ops: readonly TxnOp[], removedAt?: number): TxnResponse {
   const results: TxnResult[] = [];
   const errors: TxnError[] = [];
   ops.forEach((op, opIndex) => {

@@ -1,4 +1,4 @@
-import { numberOfDigits } from "../../lib/util/digits.ts";
+import { parseBoundedDigits } from "../../lib/util/digits.ts";
 import { goQuote } from "../../lib/util/go-quote.ts";
 
 /** A parsed number, or 0 with the error message from Go's `strconv`. */
@@ -21,7 +21,7 @@ export function parseInt64(text: string): Parsed<bigint> {
   if (digits === "") return { found: 0n, fault: `strconv.ParseInt: parsing ${goQuote(text)}: invalid syntax` };
   const octal = /^0[0-7]+$/.test(digits);
   const plain = octal ? `0o${digits.slice(1)}` : digits.replaceAll("_", "");
-  const size = /^\d+$/.test(plain) ? numberOfDigits(plain) : BigInt(plain);
+  const size = /^\d+$/.test(plain) ? parseBoundedDigits(plain) : BigInt(plain);
   const found = sign === "-" ? -size : size;
   return found < MIN || found > MAX ? { found: 0n, fault: `strconv.ParseInt: parsing ${goQuote(text)}: value out of range` } : { found, fault: undefined };
 }

@@ -1,4 +1,4 @@
-import { numberOfDigits } from "../../lib/util/digits.ts";
+import { parseBoundedDigits } from "../../lib/util/digits.ts";
 import { MAX_TEMPLATE_DEPTH } from "../limits.ts";
 import { type Expression, type Operator, TemplateEvaluationError, type TemplatePosition, TemplateSyntaxError, type Term } from "./expression.ts";
 
@@ -131,7 +131,7 @@ class Parser {
     // As in Go, a leading zero means octal.
     const octal = digits.length > 1 && digits.startsWith("0");
     if (octal && /[89]/.test(digits)) throw new TemplateSyntaxError("invalid octal number");
-    const value = octal ? BigInt(`0o${digits.slice(1)}`) : numberOfDigits(digits);
+    const value = octal ? BigInt(`0o${digits.slice(1)}`) : parseBoundedDigits(digits);
     if (value > INT64_MAX) throw new TemplateSyntaxError("number out of range");
     return { kind: "value", value };
   }

@@ -1,18 +1,18 @@
 import { useState } from "preact/hooks";
-import { change, setToken, useChange } from "../api.ts";
+import { sendJson, setToken, useMutation } from "../api.ts";
 import { useLive } from "../live.ts";
-import { Crumbs, Fault, Loaded, Title } from "../parts.tsx";
-import { go, hrefOf } from "../place.ts";
+import { Breadcrumbs, ErrorMessage, Loaded, Title } from "../components.tsx";
+import { navigate, buildHref } from "../router.ts";
 import { t } from "../text.ts";
-import { type AccessItem, type Area, idOf, type Link, titleOf } from "./access.tsx";
+import { type AccessItem, type Area, getAccessItemId, type Link, getAccessItemTitle } from "./access.tsx";
 
-/** Where one of them is read and written: `acl/token/ID`. */
+/** API path prefixes for single items, as in `acl/token/ID`. */
 const PATHS = { tokens: "v1/acl/token", policies: "v1/acl/policy", roles: "v1/acl/role" } as const satisfies Record<Area, string>;
 const EMPTY: AccessItem = { Description: "", Rules: "" };
-/** Consul's own policy and token: they cannot be changed or removed. */
-const FIXED = ["00000000-0000-0000-0000-000000000001", "00000000-0000-0000-0000-000000000002"];
+/** IDs of Consul's built-in policy and token, which cannot be deleted. */
+const BUILT_IN_IDS = ["00000000-0000-0000-0000-000000000001", "00000000-0000-0000-0000-000000000002"];
 
-/** One token, policy or role, or a new one. */
+/** Page for editing or creating a token, policy or role. */
 export function AccessItemPage({ area, id }: { readonly area: Area; readonly id: string }) {
   const isNew = id === "create";
   const paths = [isNew ? "v1/acl/policies" : `${PATHS[area]}/${id}`, "v1/acl/policies", "v1/acl/roles"];
@@ -23,8 +23,8 @@ export function AccessItemPage({ area, id }: { readonly area: Area; readonly id:
   }));
   return (
     <>
-      <Crumbs of={[[t(area), hrefOf("acls", area)]]} />
-      <Title>{isNew ? t("createNew") : live.value === undefined ? id : titleOf(live.value.item)}</Title>
+      <Breadcrumbs of={[[t(area), buildHref("acls", area)]]} />
+      <Title>{isNew ? t("createNew") : live.value === undefined ? id : getAccessItemTitle(live.value.item)}</Title>
       <Loaded live={live}>{(found) => <Form key={id} area={area} isNew={isNew} {...found} />}</Loaded>
     </>
   );
@@ -39,29 +39,29 @@ interface FormProps {
 }
 
 function Form({ area, isNew, item, policies, roles }: FormProps) {
-  const [run, fault] = useChange();
-  const isFixed = FIXED.includes(idOf(item)) && area !== "roles";
-  const path = isNew ? PATHS[area] : `${PATHS[area]}/${idOf(item)}`;
+  const [run, error] = useMutation();
+  const isBuiltIn = BUILT_IN_IDS.includes(getAccessItemId(item)) && area !== "roles";
+  const path = isNew ? PATHS[area] : `${PATHS[area]}/${getAccessItemId(item)}`;
   const save = (form: FormData): void =>
     run(async () => {
       const links = (name: string): readonly Pick<Link, "ID">[] => form.getAll(name).map((ID) => ({ ID: String(ID) }));
       const named = area === "tokens" ? {} : { Name: String(form.get("name")) };
       const granted = area === "policies" ? { Rules: String(form.get("rules")) } : { Policies: links("policy") };
-      const made = await change<AccessItem>("PUT", path, {
+      const saved = await sendJson<AccessItem>("PUT", path, {
         ...(isNew ? {} : item),
         ...named,
         Description: String(form.get("description")),
         ...granted,
         ...(area === "tokens" ? { Roles: links("role") } : {}),
       });
-      go(isNew ? hrefOf("acls", area, idOf(made)) : hrefOf("acls", area));
+      navigate(isNew ? buildHref("acls", area, getAccessItemId(saved)) : buildHref("acls", area));
       return undefined;
     });
   const remove = (): void =>
     run(async () => {
-      if (!confirm(t("deleteReally", { name: titleOf(item) }))) return undefined;
-      await change("DELETE", path);
-      go(hrefOf("acls", area));
+      if (!confirm(t("deleteReally", { name: getAccessItemTitle(item) }))) return undefined;
+      await sendJson("DELETE", path);
+      navigate(buildHref("acls", area));
       return undefined;
     });
   return (
@@ -98,12 +98,12 @@ function Form({ area, isNew, item, policies, roles }: FormProps) {
         <Choice name="policy" title={t("policies")} of={policies} chosen={item.Policies ?? []} />
       )}
       {area === "tokens" ? <Choice name="role" title={t("roles")} of={roles} chosen={item.Roles ?? []} /> : null}
-      <Fault text={fault} />
+      <ErrorMessage text={error} />
       <p class="line">
         <button type="submit" class="main">
           {t("save")}
         </button>
-        {isNew || isFixed ? null : (
+        {isNew || isBuiltIn ? null : (
           <button type="button" onClick={remove}>
             {t("delete")}
           </button>
@@ -137,7 +137,7 @@ function Choice({
   );
 }
 
-/** The secret is shown when somebody asks for it, not to whoever looks over a shoulder. */
+/** Shows a token's IDs. The secret stays hidden until the user reveals it. */
 function Secret({ item: { AccessorID = "", SecretID = "" } }: { readonly item: AccessItem }) {
   const [isShown, show] = useState(false);
   return (
@@ -154,7 +154,7 @@ function Secret({ item: { AccessorID = "", SecretID = "" } }: { readonly item: A
           type="button"
           onClick={() => {
             setToken(SecretID);
-            go(hrefOf("services"));
+            navigate(buildHref("services"));
           }}
         >
           {t("useHere")}

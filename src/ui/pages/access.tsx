@@ -1,7 +1,7 @@
 import { useLive } from "../live.ts";
-import { Filter, Loaded, Tabs, Title } from "../parts.tsx";
-import { hrefOf, useQuery } from "../place.ts";
-import { meets } from "../rules.ts";
+import { Filter, Loaded, Tabs, Title } from "../components.tsx";
+import { buildHref, useQuery } from "../router.ts";
+import { matchesFilter } from "../rules.ts";
 import { t } from "../text.ts";
 
 export const AREAS = ["tokens", "policies", "roles"] as const;
@@ -11,7 +11,7 @@ export interface Link {
   readonly ID: string;
   readonly Name: string;
 }
-/** What tokens, policies and roles have in common, and what they do not. */
+/** The combined fields of tokens, policies and roles. */
 export interface AccessItem {
   readonly ID?: string;
   readonly AccessorID?: string;
@@ -22,16 +22,16 @@ export interface AccessItem {
   readonly Policies?: readonly Link[] | null;
   readonly Roles?: readonly Link[] | null;
 }
-export const idOf = ({ ID, AccessorID }: AccessItem): string => AccessorID ?? ID ?? "";
+export const getAccessItemId = ({ ID, AccessorID }: AccessItem): string => AccessorID ?? ID ?? "";
 
 export function AccessTabs({ at }: { readonly at: Area }) {
   return <Tabs at={`acls/${at}`} of={AREAS.map((area) => [`acls/${area}`, t(area)])} />;
 }
 
-/** Tokens, policies or roles, at Consul's addresses. */
+/** Lists tokens, policies or roles, at the same URLs as Consul's UI. */
 export function AccessList({ area }: { readonly area: Area }) {
   const [filter] = useQuery("filter");
-  const live = useLive([`v1/acl/${area}`], ([items]) => (items as readonly AccessItem[]).toSorted((a, b) => titleOf(a).localeCompare(titleOf(b))));
+  const live = useLive([`v1/acl/${area}`], ([items]) => (items as readonly AccessItem[]).toSorted((a, b) => getAccessItemTitle(a).localeCompare(getAccessItemTitle(b))));
   if (live.fault.includes("ACL support disabled"))
     return (
       <>
@@ -48,7 +48,7 @@ export function AccessList({ area }: { readonly area: Area }) {
       <Title count={live.value?.length}>{t(area)}</Title>
       <div class="line">
         <Filter about={t("filterByName")} />
-        <a class="button" href={hrefOf("acls", area, "create")}>
+        <a class="button" href={buildHref("acls", area, "create")}>
           {t("create")}
         </a>
       </div>
@@ -56,13 +56,13 @@ export function AccessList({ area }: { readonly area: Area }) {
         {(items) => (
           <ul class="rows" aria-label={t(area)}>
             {items
-              .filter((item) => meets(filter, [titleOf(item), item.Description, ...linked(item)]))
+              .filter((item) => matchesFilter(filter, [getAccessItemTitle(item), item.Description, ...getLinkedNames(item)]))
               .map((item) => (
-                <li key={idOf(item)}>
-                  <a class="row" href={hrefOf("acls", area, idOf(item))}>
-                    <b>{titleOf(item)}</b>
-                    <span class="more">{[item.Name === undefined ? "" : item.Description, ...linked(item)].filter(Boolean).join(" · ")}</span>
-                    <span class="count">{idOf(item).slice(0, 8)}</span>
+                <li key={getAccessItemId(item)}>
+                  <a class="row" href={buildHref("acls", area, getAccessItemId(item))}>
+                    <b>{getAccessItemTitle(item)}</b>
+                    <span class="more">{[item.Name === undefined ? "" : item.Description, ...getLinkedNames(item)].filter(Boolean).join(" · ")}</span>
+                    <span class="count">{getAccessItemId(item).slice(0, 8)}</span>
                   </a>
                 </li>
               ))}
@@ -73,11 +73,11 @@ export function AccessList({ area }: { readonly area: Area }) {
   );
 }
 
-/** Tokens have no name: what was said of them stands for it. */
-export function titleOf({ Name, Description, AccessorID = "" }: AccessItem): string {
+/** Returns an item's display name. Tokens have no name, so their description is used. */
+export function getAccessItemTitle({ Name, Description, AccessorID = "" }: AccessItem): string {
   return Name || Description || AccessorID;
 }
 
-function linked({ Policies, Roles }: AccessItem): readonly string[] {
+function getLinkedNames({ Policies, Roles }: AccessItem): readonly string[] {
   return [...(Policies ?? []), ...(Roles ?? [])].map(({ Name }) => Name);
 }

@@ -1,24 +1,26 @@
-import { State } from "../parts.tsx";
-import { type Check, sickFirst, worstOf } from "../rules.ts";
+import { State } from "../components.tsx";
+import { type Check, sortUnhealthyFirst, getWorstStatus } from "../rules.ts";
 import { t } from "../text.ts";
 
-/** The worst come first, so nobody misses the others. */
-const MOST_SHOWN = 50;
+/**
+ * Maximum number of checks shown. They are sorted worst first, so the least important are omitted.
+ */
+const MAX_SHOWN = 50;
 
-/** Checks with what they put out, the worst first. */
+/** Lists health checks with their output, worst first. */
 export function Checks({ checks }: { readonly checks: readonly Check[] }) {
-  const sorted = sickFirst(
+  const sorted = sortUnhealthyFirst(
     checks,
-    (check) => worstOf([check]),
+    (check) => getWorstStatus([check]),
     ({ Name }) => Name,
   );
   return (
     <section>
       <h2>{t("checks")}</h2>
-      {sorted.slice(0, MOST_SHOWN).map((check) => (
+      {sorted.slice(0, MAX_SHOWN).map((check) => (
         <article key={check.CheckID} class="card">
           <h3>
-            <State status={worstOf([check])} /> {check.Name}
+            <State status={getWorstStatus([check])} /> {check.Name}
           </h3>
           <p>
             {t(check.ServiceID === "" ? "ofTheNode" : "ofTheService")}
@@ -27,7 +29,7 @@ export function Checks({ checks }: { readonly checks: readonly Check[] }) {
           {check.Output.trim() === "" ? null : <pre>{check.Output}</pre>}
         </article>
       ))}
-      {checks.length > MOST_SHOWN ? <p class="empty">{t("moreNotShown", { n: checks.length - MOST_SHOWN })}</p> : null}
+      {checks.length > MAX_SHOWN ? <p class="empty">{t("moreNotShown", { n: checks.length - MAX_SHOWN })}</p> : null}
       {checks.length === 0 ? <p class="empty">{t("noChecks")}</p> : null}
     </section>
   );

@@ -1,8 +1,8 @@
-import { change, useChange } from "../api.ts";
+import { sendJson, useMutation } from "../api.ts";
 import { useLive } from "../live.ts";
-import { Facts, Fault, Loaded, State, Table, Title } from "../parts.tsx";
-import { hrefOf } from "../place.ts";
-import { ago, bytesText, numberText, type TextName, t } from "../text.ts";
+import { PropertyList, ErrorMessage, Loaded, State, Table, Title } from "../components.tsx";
+import { buildHref } from "../router.ts";
+import { formatElapsed, formatBytes, formatNumber, type TextName, t } from "../text.ts";
 
 interface Server {
   readonly ID: string;
@@ -40,7 +40,7 @@ interface Suspicion {
   readonly ForMs: number;
   readonly Accusers: readonly string[];
 }
-interface Seen {
+interface ClusterData {
   readonly servers: readonly Server[];
   readonly health: Health | undefined;
   readonly members: readonly Member[];
@@ -48,14 +48,20 @@ interface Seen {
   readonly trace: Trace | undefined;
 }
 
-/** So long the page waits for a write that it can follow; then it shows the last one again. */
+/**
+ * Waits up to 700 ms for a write to trace. If none arrives, the page keeps showing the previous
+ * trace.
+ */
 const TRACE = "v1/operator/kvorum/trace?wait=700ms";
 
-/** The protocols at work: how far each server's log is, the way of an entry, and who suspects whom. */
+/**
+ * The cluster page: each server's Raft log position, the trace of a write, and gossip membership
+ * with suspicions.
+ */
 export function Cluster() {
   const live = useLive(
     ["v1/operator/kvorum/raft", "v1/operator/autopilot/health", "v1/agent/members", "v1/agent/suspicions", TRACE],
-    ([servers, health, members, suspicions, trace]): Seen => ({
+    ([servers, health, members, suspicions, trace]): ClusterData => ({
       servers: servers as readonly Server[],
       health: health as Health | undefined,
       members: (members as readonly Member[] | undefined) ?? [],
@@ -70,7 +76,7 @@ export function Cluster() {
         {({ servers, health, members, suspicions, trace }) => (
           <>
             {health === undefined ? null : (
-              <Facts
+              <PropertyList
                 of={[
                   [t("state"), <State key="state" status={health.Healthy ? "passing" : "critical"} word={t(health.Healthy ? "healthy" : "notHealthy")} />],
                   [t("ifOneMoreFails"), t(health.FailureTolerance > 0 ? "goesOn" : "stopsWriting")],
@@ -79,7 +85,7 @@ export function Cluster() {
             )}
             <h2>{t("raftLog")}</h2>
             <Servers servers={servers} />
-            <Way trace={trace} servers={servers} />
+            <WriteTrace trace={trace} servers={servers} />
             <Gossip members={members} suspicions={suspicions} />
           </>
         )}
@@ -91,11 +97,11 @@ export function Cluster() {
 const ROLES = { leader: "leader", follower: "follower", candidate: "candidate", "pre-candidate": "candidate" } as const satisfies Record<string, TextName>;
 
 function Servers({ servers }: { readonly servers: readonly Server[] }) {
-  const [run, fault] = useChange();
+  const [run, error] = useMutation();
   const newest = Math.max(1, ...servers.map(({ LastIndex = 0 }) => LastIndex));
-  const lead = (server: Server): void =>
+  const transferLeadership = (server: Server): void =>
     run(async () => {
-      if (confirm(t("handOverReally", { name: server.Node }))) await change("PUT", `v1/operator/kvorum/transfer-leader?id=${server.ID}`);
+      if (confirm(t("handOverReally", { name: server.Node }))) await sendJson("PUT", `v1/operator/kvorum/transfer-leader?id=${server.ID}`);
       return undefined;
     });
   return (
@@ -117,12 +123,12 @@ function Servers({ servers }: { readonly servers: readonly Server[] }) {
               <th scope="row">{Node}</th>
               <td>{Role === "leader" ? <b>{t("leader")}</b> : t(Voter ? ROLES[Role] : "learner")}</td>
               <td>{Term}</td>
-              <td>{numberText(CommitIndex)}</td>
-              <td>{numberText(AppliedIndex)}</td>
+              <td>{formatNumber(CommitIndex)}</td>
+              <td>{formatNumber(AppliedIndex)}</td>
               <td>{newest === LastIndex ? "–" : t("entries", { n: newest - LastIndex })}</td>
               <td>
                 {Role === "leader" || !Voter ? null : (
-                  <button type="button" onClick={() => lead(server)}>
+                  <button type="button" onClick={() => transferLeadership(server)}>
                     {t("letLead")}
                   </button>
                 )}
@@ -131,22 +137,25 @@ function Servers({ servers }: { readonly servers: readonly Server[] }) {
           );
         })}
       </Table>
-      <Fault text={fault} />
+      <ErrorMessage text={error} />
     </>
   );
 }
 
 let lastTrace: Trace | undefined;
 
-/** What became of the last entry that was seen: who had it when, until it was committed. */
-function Way({ trace, servers }: { readonly trace: Trace | undefined; readonly servers: readonly Server[] }) {
+/**
+ * Shows the timeline of the last traced entry: when each server stored it, and when it was
+ * committed and applied.
+ */
+function WriteTrace({ trace, servers }: { readonly trace: Trace | undefined; readonly servers: readonly Server[] }) {
   lastTrace = trace ?? lastTrace;
   if (lastTrace === undefined) return <p class="empty">{t("waitsForWrite")}</p>;
   const { Index, Bytes, Batch, SyncedMs, Followers, CommittedMs, AppliedMs, Leader } = lastTrace;
-  const nameOf = (id: string): string => servers.find(({ ID }) => ID === id)?.Node ?? id;
+  const getServerName = (id: string): string => servers.find(({ ID }) => ID === id)?.Node ?? id;
   const steps: readonly (readonly [name: string, ms: number, isEnd: boolean])[] = [
     ...(SyncedMs === undefined ? [] : [[t("onDiskOf", { name: Leader }), SyncedMs, false] as const]),
-    ...Followers.map(({ ID, Ms }) => [t("onDiskOf", { name: nameOf(ID) }), Ms, false] as const),
+    ...Followers.map(({ ID, Ms }) => [t("onDiskOf", { name: getServerName(ID) }), Ms, false] as const),
     [t("committed"), CommittedMs, true] as const,
     [t("applied"), AppliedMs, true] as const,
   ].toSorted(([, a], [, b]) => a - b);
@@ -154,7 +163,7 @@ function Way({ trace, servers }: { readonly trace: Trace | undefined; readonly s
   return (
     <section class="card">
       <h3>{t("wayOfEntry", { index: String(Index) })}</h3>
-      <p>{[bytesText(Bytes), Batch > 1 ? t("withOthers", { n: Batch - 1 }) : ""].filter(Boolean).join(", ")}</p>
+      <p>{[formatBytes(Bytes), Batch > 1 ? t("withOthers", { n: Batch - 1 }) : ""].filter(Boolean).join(", ")}</p>
       <ol class="way">
         {steps.map(([name, ms, isEnd]) => (
           <li key={name}>
@@ -172,11 +181,11 @@ function Way({ trace, servers }: { readonly trace: Trace | undefined; readonly s
 
 const STATUS = ["", "alive", "leaving", "left", "failed"] as const;
 
-function Gossip({ members, suspicions }: Pick<Seen, "members" | "suspicions">) {
-  const [run, fault] = useChange();
-  const forget = (name: string): void =>
+function Gossip({ members, suspicions }: Pick<ClusterData, "members" | "suspicions">) {
+  const [run, error] = useMutation();
+  const forceLeave = (name: string): void =>
     run(async () => {
-      if (confirm(t("forgetReally", { name }))) await change("PUT", `v1/agent/force-leave/${encodeURIComponent(name)}`);
+      if (confirm(t("forgetReally", { name }))) await sendJson("PUT", `v1/agent/force-leave/${encodeURIComponent(name)}`);
       return undefined;
     });
   const sorted = members.toSorted((a, b) => b.Status - a.Status || a.Name.localeCompare(b.Name)).slice(0, 200);
@@ -185,17 +194,17 @@ function Gossip({ members, suspicions }: Pick<Seen, "members" | "suspicions">) {
       <h2>{t("members")}</h2>
       {suspicions.map(({ Node, ForMs, Accusers }) => (
         <p key={Node} class="notice">
-          <b>{Node}</b> {t("isSuspectedBy", { by: Accusers.join(", ") })} ({ago(ForMs)})
+          <b>{Node}</b> {t("isSuspectedBy", { by: Accusers.join(", ") })} ({formatElapsed(ForMs)})
         </p>
       ))}
-      <Fault text={fault} />
+      <ErrorMessage text={error} />
       <Table label={t("members")} heads={[t("name"), t("state"), t("address"), t("kind"), ""]}>
         {sorted.map(({ Name, Addr, Status, Tags }) => {
           const word = STATUS[Status] ?? "";
           return (
             <tr key={Name}>
               <th scope="row">
-                <a href={hrefOf("nodes", Name, "health-checks")}>{Name}</a>
+                <a href={buildHref("nodes", Name, "health-checks")}>{Name}</a>
               </th>
               <td>
                 <State status={word === "failed" ? "critical" : word === "alive" ? "passing" : "none"} word={word === "" ? "–" : t(word)} />
@@ -204,7 +213,7 @@ function Gossip({ members, suspicions }: Pick<Seen, "members" | "suspicions">) {
               <td>{t(Tags["role"] === "consul" ? "server" : "client")}</td>
               <td>
                 {word === "failed" ? (
-                  <button type="button" onClick={() => forget(Name)}>
+                  <button type="button" onClick={() => forceLeave(Name)}>
                     {t("forget")}
                   </button>
                 ) : null}

@@ -1,7 +1,7 @@
-import { change, useChange } from "../api.ts";
+import { sendJson, useMutation } from "../api.ts";
 import { useLive } from "../live.ts";
-import { Crumbs, Fault, Loaded, State, Title } from "../parts.tsx";
-import { hrefOf } from "../place.ts";
+import { Breadcrumbs, ErrorMessage, Loaded, State, Title } from "../components.tsx";
+import { buildHref } from "../router.ts";
 import type { Status } from "../rules.ts";
 import { type TextName, t } from "../text.ts";
 import { Logs } from "./logs.tsx";
@@ -28,33 +28,35 @@ interface ExplainedTask {
   readonly error: string;
   readonly remedies?: readonly string[];
 }
-interface Why {
+interface ServiceExplanation {
   readonly summary: string;
   readonly tasks: readonly ExplainedTask[];
-  /** Tasks that the answer left out. */
+  /** Number of tasks omitted from the response. */
   readonly omitted: number;
 }
-/** Of more, the list of all tasks finds what one looks for. */
-const MOST_SHOWN = 40;
+/** Maximum number of tasks shown. The rest can be found on the page that lists all tasks. */
+const MAX_SHOWN = 40;
 const ENDED = new Set(["complete", "failed", "rejected", "orphaned", "shutdown", "remove"]);
 const isWanted = ({ state, desiredState }: ExplainedTask): boolean => !ENDED.has(state) && desiredState !== "shutdown" && desiredState !== "remove";
 
-/** A service of the orchestrator: its tasks, why each is where it is or nowhere, and what one may do with it. */
+/**
+ * Page for an orchestrated service: its tasks, their placement reasons, and the available actions.
+ */
 export function Deployment({ name }: { readonly name: string }) {
   const path = encodeURIComponent(name);
   const live = useLive([`v1/engine/swarm/why?name=${path}`, `v1/engine/services/${path}`], ([why, service]) => ({
-    why: why as Why,
+    why: why as ServiceExplanation,
     service: service as EngineService | undefined,
   }));
   return (
     <>
-      <Crumbs of={[[t("deployments"), hrefOf("tasks")]]} />
+      <Breadcrumbs of={[[t("deployments"), buildHref("tasks")]]} />
       <Title>{name}</Title>
       <Loaded live={live} missing={t("notOrchestrated")}>
         {({ why, service }) => (
           <>
             <p>
-              {why.summary}. <a href={hrefOf("services", name, "instances")}>{t("healthOfInstances")}</a>
+              {why.summary}. <a href={buildHref("services", name, "instances")}>{t("healthOfInstances")}</a>
             </p>
             {service === undefined ? null : <Progress status={service.UpdateStatus} />}
             {service === undefined ? null : <Actions key={service.ID} service={service} />}
@@ -67,24 +69,24 @@ export function Deployment({ name }: { readonly name: string }) {
   );
 }
 
-function Tasks({ name, why: { tasks, omitted = 0 } }: { readonly name: string; readonly why: Why }) {
+function Tasks({ name, why: { tasks, omitted = 0 } }: { readonly name: string; readonly why: ServiceExplanation }) {
   const [wanted, ended] = [tasks.filter(isWanted), tasks.filter((task) => !isWanted(task))];
-  const more = omitted + Math.max(0, wanted.length - MOST_SHOWN);
+  const more = omitted + Math.max(0, wanted.length - MAX_SHOWN);
   return (
     <section>
       <h2>{t("tasks")}</h2>
-      {wanted.slice(0, MOST_SHOWN).map((task) => (
+      {wanted.slice(0, MAX_SHOWN).map((task) => (
         <Task key={task.id} task={task} />
       ))}
       {more === 0 ? null : (
         <p>
-          <a href={`${hrefOf("all-tasks")}?filter=${encodeURIComponent(name)}`}>{t("moreTasks", { n: more })}</a>
+          <a href={`${buildHref("all-tasks")}?filter=${encodeURIComponent(name)}`}>{t("moreTasks", { n: more })}</a>
         </p>
       )}
       {ended.length === 0 ? null : (
         <details>
           <summary>{t("endedTasks")}</summary>
-          {ended.slice(0, MOST_SHOWN).map((task) => (
+          {ended.slice(0, MAX_SHOWN).map((task) => (
             <Task key={task.id} task={task} />
           ))}
         </details>
@@ -103,21 +105,23 @@ const UPDATES: Readonly<Record<string, readonly [Status, TextName]>> = {
 };
 
 function Progress({ status }: { readonly status: EngineService["UpdateStatus"] }) {
-  const [tone, words] = UPDATES[status?.State ?? ""] ?? [];
-  if (tone === undefined || words === undefined) return null;
+  const [tone, textName] = UPDATES[status?.State ?? ""] ?? [];
+  if (tone === undefined || textName === undefined) return null;
   return (
     <p role="status">
-      <State status={tone} word={t(words)} /> <small>{status?.Message}</small>
+      <State status={tone} word={t(textName)} /> <small>{status?.Message}</small>
     </p>
   );
 }
 
-/** Where a task is and why, and what went wrong where the sentence does not say it. */
+/**
+ * Shows a task's node and explanation, and its error unless the explanation already includes it.
+ */
 function Task({ task: { name, node, state, text, error, remedies = [] } }: { readonly task: ExplainedTask }) {
   return (
     <article class="card">
       <h3>
-        <State status={toneOf(state)} word={state} /> {name} <small>{node === "" ? "" : t("onNode", { node })}</small>
+        <State status={getTaskStatus(state)} word={state} /> {name} <small>{node === "" ? "" : t("onNode", { node })}</small>
       </h3>
       <p>{text}</p>
       {remedies.map((remedy) => (
@@ -128,29 +132,29 @@ function Task({ task: { name, node, state, text, error, remedies = [] } }: { rea
   );
 }
 
-function toneOf(state: string): Status {
+function getTaskStatus(state: string): Status {
   if (state === "running" || state === "complete") return "passing";
   return state === "failed" || state === "rejected" || state === "orphaned" ? "critical" : state === "shutdown" ? "none" : "warning";
 }
 
-/** Scale, change the image, go back, remove. */
+/** Controls to scale the service, change its image, roll it back or remove it. */
 function Actions({ service: { ID, Version, Spec, PreviousSpec } }: { readonly service: EngineService }) {
-  const [run, fault] = useChange();
+  const [run, error] = useMutation();
   const { Replicated } = Spec.Mode;
   const container = Spec.TaskTemplate.ContainerSpec;
   const update = (spec: Spec, how = ""): void =>
     run(async () => {
-      await change("POST", `v1/engine/services/${ID}/update?version=${Version.Index}${how}`, spec);
+      await sendJson("POST", `v1/engine/services/${ID}/update?version=${Version.Index}${how}`, spec);
       return undefined;
     });
-  const take = (form: FormData): void => {
+  const submit = (form: FormData): void => {
     const Mode = Replicated === undefined ? Spec.Mode : { Replicated: { ...Replicated, Replicas: Number(form.get("replicas")) } };
     const image = { ...container, Image: String(form.get("image")) };
     update({ ...Spec, Mode, TaskTemplate: { ...Spec.TaskTemplate, ContainerSpec: image } });
   };
   const remove = (): void =>
     run(async () => {
-      if (confirm(t("removeReally", { name: Spec.Name }))) await change("DELETE", `v1/engine/services/${ID}`);
+      if (confirm(t("removeReally", { name: Spec.Name }))) await sendJson("DELETE", `v1/engine/services/${ID}`);
       return undefined;
     });
   return (
@@ -158,7 +162,7 @@ function Actions({ service: { ID, Version, Spec, PreviousSpec } }: { readonly se
       class="line bottom"
       onSubmit={(event) => {
         event.preventDefault();
-        take(new FormData(event.currentTarget));
+        submit(new FormData(event.currentTarget));
       }}
     >
       {Replicated === undefined ? null : (
@@ -182,7 +186,7 @@ function Actions({ service: { ID, Version, Spec, PreviousSpec } }: { readonly se
       <button type="button" onClick={remove}>
         {t("remove")}
       </button>
-      <Fault text={fault} />
+      <ErrorMessage text={error} />
     </form>
   );
 }

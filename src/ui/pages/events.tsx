@@ -1,11 +1,11 @@
-import { type Journal, type JournalEvent, useJournal, usePast } from "../journal.ts";
-import { Title } from "../parts.tsx";
-import { hrefOf, useQuery } from "../place.ts";
+import { type Journal, type JournalEvent, useJournal, useJournalHistory } from "../journal.ts";
+import { Title } from "../components.tsx";
+import { buildHref, useQuery } from "../router.ts";
 import type { Status } from "../rules.ts";
-import { ago, clockText, type TextName, t } from "../text.ts";
+import { formatElapsed, formatTime, type TextName, t } from "../text.ts";
 import { keyHref } from "./keys.tsx";
 
-/** What one may choose to see, and the kinds of events that it stands for. */
+/** The filter categories and the event kinds in each. */
 const LANES = {
   cluster: ["laneCluster", "leader,election,restore"],
   members: ["laneMembers", "member,suspicion"],
@@ -15,7 +15,7 @@ const LANES = {
 } as const satisfies Record<string, readonly [TextName, string]>;
 type Lane = keyof typeof LANES;
 
-/** One time line of all that happened lately, as this server saw it. */
+/** A timeline of recent events as observed by this server. */
 export function Events() {
   const [chosen, choose] = useQuery("show");
   const lane = Object.hasOwn(LANES, chosen) ? (chosen as Lane) : undefined;
@@ -42,13 +42,13 @@ export function Events() {
 interface HistoryProps {
   readonly kind: JournalEvent["Kind"];
   readonly isWanted: (event: JournalEvent) => boolean;
-  /** Another one: there is news. */
+  /** The history is refetched when this value changes. */
   readonly version: string;
 }
 
-/** The part of the time line that belongs to one thing. */
+/** The timeline of events for one object. */
 export function History({ kind, isWanted, version }: HistoryProps) {
-  const events = usePast(`kind=${kind}&limit=1000`, version).filter(isWanted).slice(0, 50);
+  const events = useJournalHistory(`kind=${kind}&limit=1000`, version).filter(isWanted).slice(0, 50);
   return (
     <section>
       <h2>{t("history")}</h2>
@@ -64,12 +64,12 @@ function TimeLine({ journal: { events, state } }: { readonly journal: Journal })
       {state === "lost" ? <p class="notice">{t("notUpToDate")}</p> : null}
       {events.length === 0 && state !== "lost" ? <p class="empty">{t(state === "loading" ? "loading" : "nothingHappened")}</p> : null}
       <ol class="timeline">
-        {folded(events).map(({ event, times }) => (
-          <li key={event.ID} class={toneOf(event)}>
-            <time dateTime={event.Time} title={ago(Date.now() - Date.parse(event.Time))}>
-              {clockText(Date.parse(event.Time))}
+        {collapseRepeats(events).map(({ event, times }) => (
+          <li key={event.ID} class={getEventStatus(event)}>
+            <time dateTime={event.Time} title={formatElapsed(Date.now() - Date.parse(event.Time))}>
+              {formatTime(Date.parse(event.Time))}
             </time>
-            <Said event={event} times={times} />
+            <EventLine event={event} times={times} />
           </li>
         ))}
       </ol>
@@ -77,8 +77,8 @@ function TimeLine({ journal: { events, state } }: { readonly journal: Journal })
   );
 }
 
-/** What happens to one thing again and again takes one line. */
-export function folded(events: readonly JournalEvent[]): readonly { readonly event: JournalEvent; readonly times: number }[] {
+/** Collapses consecutive repeats of an event into one line with a count. */
+export function collapseRepeats(events: readonly JournalEvent[]): readonly { readonly event: JournalEvent; readonly times: number }[] {
   const lines: { event: JournalEvent; times: number; of: string }[] = [];
   for (const event of events) {
     const of = [event.Kind, event.Change, event.Key, event.Service, event.Node, event.Name, event.Status, event.Term].join("\n");
@@ -89,7 +89,7 @@ export function folded(events: readonly JournalEvent[]): readonly { readonly eve
   return lines;
 }
 
-function toneOf({ Kind, Change, Status }: JournalEvent): Status {
+function getEventStatus({ Kind, Change, Status }: JournalEvent): Status {
   if (Kind === "check") return Status === "passing" ? "passing" : Status === "warning" ? "warning" : "critical";
   if (Kind === "member") return Change === "failed" ? "critical" : "none";
   if (Kind === "suspicion" || Kind === "election" || Kind === "restore") return "warning";
@@ -115,23 +115,23 @@ const DEPLOYMENT = {
 } as const satisfies Record<string, TextName>;
 const CHECK = { critical: "checkCritical", warning: "checkWarning", passing: "checkPassing" } as const satisfies Record<string, TextName>;
 
-function wordsOf<N extends TextName>(table: Readonly<Record<string, N>>, name = ""): N | undefined {
+function lookUpTextName<N extends TextName>(table: Readonly<Record<string, N>>, name = ""): N | undefined {
   return Object.hasOwn(table, name) ? table[name] : undefined;
 }
 
-/** What happened in words, with a link to the thing where there is a page of it. */
-function Said({ event, times }: { readonly event: JournalEvent; readonly times: number }) {
+/** Describes an event, with a link to the affected object if it has a page. */
+function EventLine({ event, times }: { readonly event: JournalEvent; readonly times: number }) {
   return (
     <span>
-      <Words event={event} /> {times === 1 ? null : <b>{t("times", { n: times })}</b>}
+      <EventText event={event} /> {times === 1 ? null : <b>{t("times", { n: times })}</b>}
       {event.Output || event.Message ? <small>{event.Output || event.Message}</small> : null}
     </span>
   );
 }
 
-function Words({ event }: { readonly event: JournalEvent }) {
+function EventText({ event }: { readonly event: JournalEvent }) {
   const { Kind, Node = "", Service = "", Key = "", Name = "", Term = 0, Change = "" } = event;
-  const say = (name: TextName | undefined, values = {}): string => (name === undefined ? Change : t(name, values));
+  const translate = (name: TextName | undefined, values = {}): string => (name === undefined ? Change : t(name, values));
   switch (Kind) {
     case "leader":
       return <>{event.Leader === "" ? t("leaderLost") : t("leaderIs", { name: event.Leader ?? "", term: Term })}</>;
@@ -142,32 +142,32 @@ function Words({ event }: { readonly event: JournalEvent }) {
     case "member":
       return (
         <>
-          <a href={hrefOf("nodes", Node, "health-checks")}>{Node}</a> {say(wordsOf(MEMBER, Change))}
+          <a href={buildHref("nodes", Node, "health-checks")}>{Node}</a> {translate(lookUpTextName(MEMBER, Change))}
         </>
       );
     case "suspicion":
       return (
         <>
-          <a href={hrefOf("nodes", Node, "health-checks")}>{Node}</a> {t("isSuspectedBy", { by: (event.Accusers ?? []).join(", ") })}
+          <a href={buildHref("nodes", Node, "health-checks")}>{Node}</a> {t("isSuspectedBy", { by: (event.Accusers ?? []).join(", ") })}
         </>
       );
     case "check":
       return (
         <>
-          <a href={Service === "" ? hrefOf("nodes", Node, "health-checks") : hrefOf("services", Service, "instances")}>{Service || Node}</a>{" "}
-          {say(wordsOf(CHECK, event.Status) ?? "checkCritical", { name: Name })}
+          <a href={Service === "" ? buildHref("nodes", Node, "health-checks") : buildHref("services", Service, "instances")}>{Service || Node}</a>{" "}
+          {translate(lookUpTextName(CHECK, event.Status) ?? "checkCritical", { name: Name })}
         </>
       );
     case "deployment":
       return (
         <>
-          <a href={hrefOf("tasks", Service)}>{Service}</a> {say(wordsOf(DEPLOYMENT, Change))}
+          <a href={buildHref("tasks", Service)}>{Service}</a> {translate(lookUpTextName(DEPLOYMENT, Change))}
         </>
       );
     case "key":
       return (
         <>
-          {Change === "delete-tree" ? <b>{Key}</b> : <a href={keyHref(Key, "edit")}>{Key}</a>} {say(wordsOf(KEY, Change))}
+          {Change === "delete-tree" ? <b>{Key}</b> : <a href={keyHref(Key, "edit")}>{Key}</a>} {translate(lookUpTextName(KEY, Change))}
         </>
       );
   }

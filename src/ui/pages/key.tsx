@@ -1,12 +1,12 @@
 import { useState } from "preact/hooks";
-import { ask, change, useChange } from "../api.ts";
+import { fetchJson, sendJson, useMutation } from "../api.ts";
 import { diffLines } from "../diff.ts";
-import { type JournalEvent, usePast } from "../journal.ts";
+import { type JournalEvent, useJournalHistory } from "../journal.ts";
 import { useLive } from "../live.ts";
-import { Facts, Fault, Loaded, Title } from "../parts.tsx";
-import { go, hrefOf } from "../place.ts";
-import { bytesOfBase64, textOfValue } from "../rules.ts";
-import { bytesText, clockText, t } from "../text.ts";
+import { PropertyList, ErrorMessage, Loaded, Title } from "../components.tsx";
+import { navigate, buildHref } from "../router.ts";
+import { decodeBase64, decodeTextValue } from "../rules.ts";
+import { formatBytes, formatTime, t } from "../text.ts";
 import { KeyCrumbs, keyHref, keyPath } from "./keys.tsx";
 
 interface Entry {
@@ -17,14 +17,17 @@ interface Entry {
   readonly CreateIndex: number;
   readonly ModifyIndex: number;
 }
-/** What was written over, to be brought back. */
-interface Before {
+/** The overwritten value, saved for undo. */
+interface UndoState {
   readonly text: string;
-  /** What was written in its place: only that is undone. */
+  /** The value that replaced it. Undo applies only while the key still has this value. */
   readonly written: string;
 }
 
-/** Shows a value, and changes it only where nobody else has changed it meanwhile. */
+/**
+ * Page for viewing and editing a key. Writes use check-and-set, so concurrent changes are not
+ * overwritten.
+ */
 export function KeyPage({ name }: { readonly name: string }) {
   const live = useLive([keyPath(name)], ([entries]) => (entries as readonly Entry[])[0]);
   return (
@@ -40,14 +43,14 @@ export function KeyPage({ name }: { readonly name: string }) {
 }
 
 async function write({ Key, Flags }: Pick<Entry, "Key" | "Flags">, body: string | Uint8Array<ArrayBuffer>, index: number): Promise<boolean> {
-  return (await ask<boolean>(keyPath(Key, `cas=${index}&flags=${Flags}`), { method: "PUT", body })).value;
+  return (await fetchJson<boolean>(keyPath(Key, `cas=${index}&flags=${Flags}`), { method: "PUT", body })).value;
 }
 
 function Value({ entry }: { readonly entry: Entry }) {
-  const text = textOfValue(entry.Value);
+  const text = decodeTextValue(entry.Value);
   const [draft, setDraft] = useState<{ readonly text: string; readonly index: number }>();
-  const [before, setBefore] = useState<Before>();
-  const [run, fault] = useChange();
+  const [before, setBefore] = useState<UndoState>();
+  const [run, error] = useMutation();
   const save = (): void =>
     run(async () => {
       if (draft === undefined || text === undefined) return undefined;
@@ -59,20 +62,20 @@ function Value({ entry }: { readonly entry: Entry }) {
       setDraft(undefined);
       return undefined;
     });
-  /** Looks at the key first: what is shown may be from before the write that is to be undone. */
-  const undo = ({ text: old, written }: Before): void =>
+  /** Reads the key first, because the displayed entry may predate the write being undone. */
+  const undo = ({ text: old, written }: UndoState): void =>
     run(async () => {
-      const now = (await ask<readonly Entry[]>(keyPath(entry.Key))).value[0];
-      if (now === undefined || textOfValue(now.Value) !== written || !(await write(entry, old, now.ModifyIndex))) return t("notUndone");
+      const now = (await fetchJson<readonly Entry[]>(keyPath(entry.Key))).value[0];
+      if (now === undefined || decodeTextValue(now.Value) !== written || !(await write(entry, old, now.ModifyIndex))) return t("notUndone");
       setBefore(undefined);
       return undefined;
     });
   return (
     <>
-      {text === undefined ? <p class="notice">{t("noText", { size: bytesText(bytesOfBase64(entry.Value ?? "").length) })}</p> : null}
+      {text === undefined ? <p class="notice">{t("noText", { size: formatBytes(decodeBase64(entry.Value ?? "").length) })}</p> : null}
       {text === undefined || draft !== undefined ? null : <pre class="value">{text === "" ? t("emptyValue") : text}</pre>}
       {draft === undefined || text === undefined ? null : <Editor draft={draft.text} now={text} onText={(changed) => setDraft({ ...draft, text: changed })} />}
-      <Fault text={fault} />
+      <ErrorMessage text={error} />
       <p class="line">
         {draft === undefined ? null : (
           <button type="button" class="main" disabled={draft.text === text} onClick={save}>
@@ -100,9 +103,9 @@ function Value({ entry }: { readonly entry: Entry }) {
           </button>
         ) : null}
       </p>
-      <Facts
+      <PropertyList
         of={[
-          [t("size"), bytesText(bytesOfBase64(entry.Value ?? "").length)],
+          [t("size"), formatBytes(decodeBase64(entry.Value ?? "").length)],
           [t("changedAtIndex"), String(entry.ModifyIndex)],
           [t("createdAtIndex"), String(entry.CreateIndex)],
           [t("lockedBy"), entry.Session ?? t("nobody")],
@@ -112,7 +115,7 @@ function Value({ entry }: { readonly entry: Entry }) {
   );
 }
 
-/** The new value, and how it differs from the one that is there now. */
+/** Editor for the new value, with a diff against the current one. */
 function Editor({ draft, now, onText }: { readonly draft: string; readonly now: string; readonly onText: (text: string) => void }) {
   const rows = Math.min(24, Math.max(6, draft.split("\n").length + 1));
   return (
@@ -143,21 +146,21 @@ function Diff({ before, after }: { readonly before: string; readonly after: stri
   );
 }
 
-/** The last writes to this key that the server remembers, each of which can be brought back. */
+/** Lists the key's recent writes from the journal. Each earlier value can be restored. */
 function Versions({ name, index, flags }: { readonly name: string; readonly index: number; readonly flags: number }) {
-  const events = usePast(`key=${encodeURIComponent(name)}&values&limit=30`, String(index));
-  const [run, fault] = useChange();
+  const events = useJournalHistory(`key=${encodeURIComponent(name)}&values&limit=30`, String(index));
+  const [run, error] = useMutation();
   const restore = (value: string): void =>
-    run(async () => ((await write({ Key: name, Flags: flags }, bytesOfBase64(value), index)) ? undefined : t("changedMeanwhile")));
+    run(async () => ((await write({ Key: name, Flags: flags }, decodeBase64(value), index)) ? undefined : t("changedMeanwhile")));
   if (events.length === 0) return null;
   return (
     <section>
       <h2>{t("history")}</h2>
-      <Fault text={fault} />
+      <ErrorMessage text={error} />
       {events.map((event) => (
         <details key={event.ID} class="version">
           <summary>
-            {clockText(Date.parse(event.Time))} · {t("atIndex", { index: String(event.Index ?? 0) })} · {t(changeOf(event))}
+            {formatTime(Date.parse(event.Time))} · {t("atIndex", { index: String(event.Index ?? 0) })} · {t(getChangeTextName(event))}
           </summary>
           <Change event={event} />
           {event.ValueBefore === undefined ? null : (
@@ -171,7 +174,7 @@ function Versions({ name, index, flags }: { readonly name: string; readonly inde
   );
 }
 
-function changeOf({ Change, ValueBefore }: JournalEvent) {
+function getChangeTextName({ Change, ValueBefore }: JournalEvent) {
   if (Change === "delete" || Change === "delete-tree") return "deleted";
   if (Change === "lock") return "locked";
   if (Change === "unlock") return "unlocked";
@@ -179,14 +182,14 @@ function changeOf({ Change, ValueBefore }: JournalEvent) {
 }
 
 function Change({ event: { Value, ValueBefore } }: { readonly event: JournalEvent }) {
-  const [before, after] = [textOfValue(ValueBefore ?? null), textOfValue(Value ?? null)];
+  const [before, after] = [decodeTextValue(ValueBefore ?? null), decodeTextValue(Value ?? null)];
   return before === undefined || after === undefined ? <p class="empty">{t("noTextDiff")}</p> : <Diff before={before} after={after} />;
 }
 
 async function remove({ Key, ModifyIndex }: Entry): Promise<string | undefined> {
   if (!confirm(t("deleteReally", { name: Key }))) return undefined;
-  if (!(await change<boolean>("DELETE", keyPath(Key, `cas=${ModifyIndex}`)))) return t("changedMeanwhile");
+  if (!(await sendJson<boolean>("DELETE", keyPath(Key, `cas=${ModifyIndex}`)))) return t("changedMeanwhile");
   const folder = Key.slice(0, Key.lastIndexOf("/") + 1);
-  go(folder === "" ? hrefOf("kv") : keyHref(folder));
+  navigate(folder === "" ? buildHref("kv") : keyHref(folder));
   return undefined;
 }

@@ -1,20 +1,23 @@
-import { change, useChange } from "../api.ts";
-import { Crumbs, Fault } from "../parts.tsx";
-import { go, hrefOf, useQuery } from "../place.ts";
+import { sendJson, useMutation } from "../api.ts";
+import { Breadcrumbs, ErrorMessage } from "../components.tsx";
+import { navigate, buildHref, useQuery } from "../router.ts";
 import { List } from "../rows.tsx";
 import { t } from "../text.ts";
 
 const encoded = (key: string): string => key.split("/").map(encodeURIComponent).join("/");
 export const keyPath = (key: string, query = ""): string => `v1/kv/${encoded(key)}?${query}`;
-/** A page of a key; its slashes are parts of the address. */
-export const keyHref = (key: string, ...more: readonly string[]): string => hrefOf("kv", ...key.split("/"), ...more);
+/** Returns the URL of a key's page. Slashes in the key become path separators. */
+export const keyHref = (key: string, ...more: readonly string[]): string => buildHref("kv", ...key.split("/"), ...more);
 
 interface KeyRow {
   readonly Key: string;
   readonly Name: string;
 }
 
-/** One folder at a time; whoever searches finds keys in all folders below it. A folder that nobody has made is there as long as keys are below it. */
+/**
+ * Browses keys one folder at a time. A search covers all subfolders. A folder exists implicitly as
+ * long as it contains keys.
+ */
 export function Keys({ folder }: { readonly folder: string }) {
   const [filter] = useQuery("filter");
   return (
@@ -51,17 +54,17 @@ export function KeyCrumbs({ of }: { readonly of: string }) {
   const parts = of.split("/").filter((part) => part !== "");
   if (parts.length === 0) return null;
   const above = parts.slice(0, -1).map((part, at): [string, string] => [part, keyHref(`${parts.slice(0, at + 1).join("/")}/`)]);
-  return <Crumbs of={[[t("keys"), hrefOf("kv")], ...above]} />;
+  return <Breadcrumbs of={[[t("keys"), buildHref("kv")], ...above]} />;
 }
 
-/** Makes a key, never one that is there already. */
+/** Form for creating a key. It never overwrites an existing one. */
 function NewKey({ folder }: { readonly folder: string }) {
-  const [run, fault] = useChange();
-  const make = (form: HTMLFormElement): void =>
+  const [run, error] = useMutation();
+  const create = (form: HTMLFormElement): void =>
     run(async () => {
       const key = folder + String(new FormData(form).get("name") ?? "");
-      if (!(await change<boolean>("PUT", keyPath(key, "cas=0")))) return t("keyIsThere");
-      go(key.endsWith("/") ? keyHref(key) : keyHref(key, "edit"));
+      if (!(await sendJson<boolean>("PUT", keyPath(key, "cas=0")))) return t("keyIsThere");
+      navigate(key.endsWith("/") ? keyHref(key) : keyHref(key, "edit"));
       return undefined;
     });
   return (
@@ -69,7 +72,7 @@ function NewKey({ folder }: { readonly folder: string }) {
       class="fields apart"
       onSubmit={(event) => {
         event.preventDefault();
-        make(event.currentTarget);
+        create(event.currentTarget);
       }}
     >
       <label>
@@ -77,7 +80,7 @@ function NewKey({ folder }: { readonly folder: string }) {
         <input name="name" required placeholder={t("newKeyHint")} />
       </label>
       <button type="submit">{t("create")}</button>
-      <Fault text={fault} />
+      <ErrorMessage text={error} />
     </form>
   );
 }

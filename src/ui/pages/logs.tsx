@@ -1,14 +1,19 @@
 import { useEffect, useState } from "preact/hooks";
-import { AnswerError, send } from "../api.ts";
-import { pause, visible } from "../live.ts";
+import { ResponseError, send } from "../api.ts";
+import { pause, waitUntilVisible } from "../live.ts";
 import { t } from "../text.ts";
 
 const TAIL = 200;
 const PAUSE_MS = 2_000;
-/** One byte of kind, three of nothing, four of length. Docker's Engine API, attach. */
-const HEAD_BYTES = 8;
+/**
+ * Size of a frame header in Docker's attach stream: stream type (1 byte), padding (3) and length
+ * (4).
+ */
+const HEADER_BYTES = 8;
 
-/** The last lines of all tasks together, once somebody wants them. */
+/**
+ * Shows the combined recent logs of all tasks. They are fetched only while the section is expanded.
+ */
 export function Logs({ of }: { readonly of: string }) {
   const [isOpen, open] = useState(false);
   return (
@@ -32,29 +37,32 @@ function Lines({ of }: { readonly of: string }) {
   );
 }
 
-async function follow(of: string, signal: AbortSignal, told: (text: string) => void): Promise<void> {
+async function follow(of: string, signal: AbortSignal, onText: (text: string) => void): Promise<void> {
   while (!signal.aborted) {
-    await visible(signal);
+    await waitUntilVisible(signal);
     try {
-      const answer = await send(`v1/engine/${of}/logs?stdout=1&stderr=1&timestamps=1&tail=${TAIL}`, { signal });
-      told(linesOf(new Uint8Array(await answer.arrayBuffer())));
+      const response = await send(`v1/engine/${of}/logs?stdout=1&stderr=1&timestamps=1&tail=${TAIL}`, { signal });
+      onText(decodeLogStream(new Uint8Array(await response.arrayBuffer())));
     } catch (error) {
-      if (error instanceof AnswerError) told(error.message);
+      if (error instanceof ResponseError) onText(error.message);
     }
     await pause(PAUSE_MS, signal);
   }
 }
 
-/** Text out of the frames of Docker's streams; without frames, as of a terminal, it is text already. */
-export function linesOf(bytes: Uint8Array): string {
+/**
+ * Decodes Docker's multiplexed log stream to text. Unframed output, as from a TTY, is decoded as
+ * is.
+ */
+export function decodeLogStream(bytes: Uint8Array): string {
   const decoder = new TextDecoder();
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   let text = "";
   for (let at = 0; at < bytes.length; ) {
-    const isFrame = at + HEAD_BYTES <= bytes.length && (bytes[at] ?? 9) <= 3 && bytes[at + 1] === 0 && bytes[at + 2] === 0 && bytes[at + 3] === 0;
+    const isFrame = at + HEADER_BYTES <= bytes.length && (bytes[at] ?? 9) <= 3 && bytes[at + 1] === 0 && bytes[at + 2] === 0 && bytes[at + 3] === 0;
     if (!isFrame) return text + decoder.decode(bytes.subarray(at));
-    const end = at + HEAD_BYTES + view.getUint32(at + 4);
-    text += decoder.decode(bytes.subarray(at + HEAD_BYTES, end), { stream: true });
+    const end = at + HEADER_BYTES + view.getUint32(at + 4);
+    text += decoder.decode(bytes.subarray(at + HEADER_BYTES, end), { stream: true });
     at = end;
   }
   return text;

@@ -1,9 +1,9 @@
-import { change, useChange } from "../api.ts";
+import { sendJson, useMutation } from "../api.ts";
 import { useLive } from "../live.ts";
-import { Crumbs, Facts, Fault, Loaded, State, Title } from "../parts.tsx";
-import { hrefOf } from "../place.ts";
+import { Breadcrumbs, PropertyList, ErrorMessage, Loaded, State, Title } from "../components.tsx";
+import { buildHref } from "../router.ts";
 import { List } from "../rows.tsx";
-import { type Node, type Status, worstOf } from "../rules.ts";
+import { type Node, type Status, getWorstStatus } from "../rules.ts";
 import { type TextName, t } from "../text.ts";
 import { Checks } from "./checks.tsx";
 
@@ -29,7 +29,7 @@ interface EngineNode {
 type Availability = "active" | "pause" | "drain";
 const AVAILABILITY = { active: "takesTasks", pause: "takesNoNewTasks", drain: "takesNoTasks" } as const satisfies Record<Availability, TextName>;
 
-const MOST_SHOWN = 200;
+const MAX_SHOWN = 200;
 
 export function Nodes() {
   return (
@@ -41,7 +41,7 @@ export function Nodes() {
       keyOf={({ Name }) => Name}
       empty={t("noneYet")}
       row={({ Name, Status, Reason, Address, Services }) => (
-        <a class="row" href={hrefOf("nodes", Name, "health-checks")}>
+        <a class="row" href={buildHref("nodes", Name, "health-checks")}>
           <State status={Status} />
           <b>{Name}</b>
           <span class="more">{Reason || Address}</span>
@@ -61,14 +61,14 @@ export function NodePage({ name }: { readonly name: string }) {
   }));
   return (
     <>
-      <Crumbs of={[[t("nodes"), hrefOf("nodes")]]} />
+      <Breadcrumbs of={[[t("nodes"), buildHref("nodes")]]} />
       <Title>{name}</Title>
       <Loaded live={live}>
         {({ node, sessions, engineNode }) => (
           <>
-            <Facts
+            <PropertyList
               of={[
-                [t("state"), <State key="state" status={worstOf(node.Checks ?? [])} />],
+                [t("state"), <State key="state" status={getWorstStatus(node.Checks ?? [])} />],
                 [t("address"), node.Address],
                 ["ID", node.ID],
                 ...Object.entries(node.Meta ?? {}).filter(([, value]) => value !== ""),
@@ -78,14 +78,14 @@ export function NodePage({ name }: { readonly name: string }) {
             <h2>{t("services")}</h2>
             {(node.Services ?? []).length === 0 ? <p class="empty">{t("noneYet")}</p> : null}
             <ul class="plain">
-              {(node.Services ?? []).slice(0, MOST_SHOWN).map(({ ID, Service, Port }) => (
+              {(node.Services ?? []).slice(0, MAX_SHOWN).map(({ ID, Service, Port }) => (
                 <li key={ID}>
-                  <a href={hrefOf("services", Service, "instances", name, ID, "health-checks")}>{Service}</a>{" "}
+                  <a href={buildHref("services", Service, "instances", name, ID, "health-checks")}>{Service}</a>{" "}
                   {[Service === ID ? "" : ID, Port === 0 ? "" : t("port", { port: String(Port) })].filter(Boolean).join(", ")}
                 </li>
               ))}
             </ul>
-            {(node.Services ?? []).length > MOST_SHOWN ? <p class="empty">{t("moreNotShown", { n: (node.Services ?? []).length - MOST_SHOWN })}</p> : null}
+            {(node.Services ?? []).length > MAX_SHOWN ? <p class="empty">{t("moreNotShown", { n: (node.Services ?? []).length - MAX_SHOWN })}</p> : null}
             <Checks checks={node.Checks ?? []} />
             <Sessions sessions={sessions} />
           </>
@@ -95,13 +95,13 @@ export function NodePage({ name }: { readonly name: string }) {
   );
 }
 
-/** Whether the orchestrator may run tasks here. */
+/** Shows and changes the node's availability for tasks. */
 function Tasks({ node: { ID, Version, Spec } }: { readonly node: EngineNode }) {
-  const [run, fault] = useChange();
+  const [run, error] = useMutation();
   const set = (Availability: Availability): void =>
     run(async () => {
       if (Availability === "drain" && !confirm(t("drainReally"))) return undefined;
-      await change("POST", `v1/engine/nodes/${ID}/update?version=${Version.Index}`, { ...Spec, Availability });
+      await sendJson("POST", `v1/engine/nodes/${ID}/update?version=${Version.Index}`, { ...Spec, Availability });
       return undefined;
     });
   return (
@@ -125,16 +125,16 @@ function Tasks({ node: { ID, Version, Spec } }: { readonly node: EngineNode }) {
           </button>
         )}
       </p>
-      <Fault text={fault} />
+      <ErrorMessage text={error} />
     </section>
   );
 }
 
 function Sessions({ sessions }: { readonly sessions: readonly Session[] }) {
-  const [run, fault] = useChange();
+  const [run, error] = useMutation();
   const end = ({ ID, Name }: Session): void =>
     run(async () => {
-      if (confirm(t("endSessionReally", { name: Name || ID }))) await change("PUT", `v1/session/destroy/${ID}`);
+      if (confirm(t("endSessionReally", { name: Name || ID }))) await sendJson("PUT", `v1/session/destroy/${ID}`);
       return undefined;
     });
   return (
@@ -152,7 +152,7 @@ function Sessions({ sessions }: { readonly sessions: readonly Session[] }) {
           </li>
         ))}
       </ul>
-      <Fault text={fault} />
+      <ErrorMessage text={error} />
     </section>
   );
 }

@@ -1,8 +1,8 @@
 import { useLive } from "../live.ts";
-import { Filter, Loaded, Table, Title } from "../parts.tsx";
-import { hrefOf, useQuery } from "../place.ts";
-import { meets } from "../rules.ts";
-import { clockText, t } from "../text.ts";
+import { Filter, Loaded, Table, Title } from "../components.tsx";
+import { buildHref, useQuery } from "../router.ts";
+import { matchesFilter } from "../rules.ts";
+import { formatTime, t } from "../text.ts";
 import { OrchestratorTabs } from "./tasks.tsx";
 
 const STACK = "com.docker.stack.namespace";
@@ -34,12 +34,12 @@ export function Networks() {
   );
 }
 
-/** Names only: nobody reads a secret here. */
+/** Lists secrets or configs. Their contents are never shown. */
 export function Files({ kind }: { readonly kind: "secrets" | "configs" }) {
   const live = useLive([`v1/engine/${kind}`], ([files]) => files as readonly File[]);
   return (
     <Objects at={kind} title={t(kind)} live={live} heads={[t("name"), t("createdAt"), t("stack")]} nameOf={({ Spec }) => Spec.Name}>
-      {({ Spec, CreatedAt }) => [Spec.Name, clockText(Date.parse(CreatedAt)), Spec.Labels?.[STACK] ?? ""]}
+      {({ Spec, CreatedAt }) => [Spec.Name, formatTime(Date.parse(CreatedAt)), Spec.Labels?.[STACK] ?? ""]}
     </Objects>
   );
 }
@@ -68,7 +68,7 @@ function Objects<T>({ at, title, live, heads, nameOf, children }: ObjectsProps<T
               <Filter about={t("filterByName")} />
               <Table label={title} heads={heads}>
                 {items
-                  .filter((item) => meets(filter, [nameOf(item)]))
+                  .filter((item) => matchesFilter(filter, [nameOf(item)]))
                   .toSorted((a, b) => nameOf(a).localeCompare(nameOf(b)))
                   .map((item) => (
                     <tr key={nameOf(item)}>
@@ -86,7 +86,7 @@ function Objects<T>({ at, title, live, heads, nameOf, children }: ObjectsProps<T
   );
 }
 
-/** Services that were deployed together. */
+/** Lists stacks, which are groups of services deployed together. */
 export function Stacks() {
   const live = useLive(["v1/engine/services"], ([services]) => {
     const deployed = (services as readonly EngineService[]).filter(({ Spec }) => Spec.Labels?.[STACK] !== undefined);
@@ -111,7 +111,7 @@ export function Stacks() {
                 <ul class="plain">
                   {services.map(({ ID, Spec }) => (
                     <li key={ID}>
-                      <a href={hrefOf("tasks", Spec.Name)}>{Spec.Name}</a>
+                      <a href={buildHref("tasks", Spec.Name)}>{Spec.Name}</a>
                     </li>
                   ))}
                 </ul>

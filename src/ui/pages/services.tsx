@@ -1,5 +1,5 @@
-import { State } from "../parts.tsx";
-import { hrefOf } from "../place.ts";
+import { State } from "../components.tsx";
+import { buildHref } from "../router.ts";
 import { List } from "../rows.tsx";
 import type { Status } from "../rules.ts";
 import { t } from "../text.ts";
@@ -13,7 +13,7 @@ interface ServiceRow {
   readonly Sick: number;
 }
 
-/** All services, those that are not well first, each with its reason. */
+/** Lists all services, unhealthy ones first, each with the reason for its status. */
 export function Services() {
   return (
     <List<ServiceRow>
@@ -29,7 +29,7 @@ export function Services() {
         </>
       }
       row={({ Name, Status, Reason, Tags, Instances, Sick }) => (
-        <a class="row" href={hrefOf("services", Name, "instances")}>
+        <a class="row" href={buildHref("services", Name, "instances")}>
           <State status={Status} />
           <b>{Name}</b>
           <span class="more">{Reason === "" ? Tags.join(", ") : Reason}</span>

@@ -1,12 +1,12 @@
 import { useState } from "preact/hooks";
-import { AnswerError, ask, setToken, tokenNow } from "../api.ts";
-import { Title } from "../parts.tsx";
-import { moved, VERSION } from "../place.ts";
+import { ResponseError, fetchJson, setToken, getToken } from "../api.ts";
+import { Title } from "../components.tsx";
+import { notifyNavigation, VERSION } from "../router.ts";
 import { LANGUAGES, setLanguage, storedLanguage, t } from "../text.ts";
 
 const THEME = "theme";
 
-/** What this browser keeps: the token of the tab, the language, the colours. */
+/** Page for the settings stored in the browser: the tab's token, the language and the theme. */
 export function Settings() {
   return (
     <>
@@ -19,7 +19,7 @@ export function Settings() {
             defaultValue={storedLanguage()}
             onChange={(event) => {
               setLanguage(event.currentTarget.value);
-              moved();
+              notifyNavigation();
             }}
           >
             <option value="">{t("asBrowser")}</option>
@@ -65,21 +65,21 @@ export function Settings() {
   );
 }
 
-/** Tries a token before it is used, and keeps it no longer than the tab. */
+/** Login form. It validates the token and stores it until the tab is closed. */
 function Login() {
-  const [said, setSaid] = useState("");
-  const [has, setHas] = useState(tokenNow() !== "");
+  const [message, setMessage] = useState("");
+  const [hasToken, setHasToken] = useState(getToken() !== "");
   const use = async (token: string): Promise<void> => {
-    const before = tokenNow();
+    const before = getToken();
     setToken(token);
     try {
-      const { value } = await ask<{ readonly Description: string }>("v1/acl/token/self");
-      setSaid(t("loggedInAs", { name: value.Description || token.slice(0, 8) }));
-      setHas(true);
+      const { value } = await fetchJson<{ readonly Description: string }>("v1/acl/token/self");
+      setMessage(t("loggedInAs", { name: value.Description || token.slice(0, 8) }));
+      setHasToken(true);
     } catch (error) {
       setToken(before);
-      const isOff = error instanceof AnswerError && error.message.includes("disabled");
-      setSaid(isOff ? t("noTokenNeeded") : error instanceof AnswerError ? t("tokenUnknown") : t("notReachedNothingDone"));
+      const isOff = error instanceof ResponseError && error.message.includes("disabled");
+      setMessage(isOff ? t("noTokenNeeded") : error instanceof ResponseError ? t("tokenUnknown") : t("notReachedNothingDone"));
     }
   };
   return (
@@ -98,20 +98,20 @@ function Login() {
         <button type="submit" class="main">
           {t("logIn")}
         </button>
-        {has ? (
+        {hasToken ? (
           <button
             type="button"
             onClick={() => {
               setToken("");
-              setHas(false);
-              setSaid(t("loggedOut"));
+              setHasToken(false);
+              setMessage(t("loggedOut"));
             }}
           >
             {t("logOut")}
           </button>
         ) : null}
       </p>
-      <p role="status">{said || t("tokenIsKept")}</p>
+      <p role="status">{message || t("tokenIsKept")}</p>
     </form>
   );
 }

@@ -1,10 +1,10 @@
-import { State, Tabs } from "../parts.tsx";
-import { hrefOf } from "../place.ts";
+import { State, Tabs } from "../components.tsx";
+import { buildHref } from "../router.ts";
 import { List } from "../rows.tsx";
 import type { Status } from "../rules.ts";
 import { type TextName, t } from "../text.ts";
 
-/** Pages of the orchestrator. */
+/** Tab bar for the orchestrator pages. */
 export function OrchestratorTabs({ at }: { readonly at: string }) {
   return (
     <Tabs
@@ -32,7 +32,7 @@ interface DeploymentRow {
 }
 const DEPLOYMENT_STATES = { critical: "notRunning", warning: "partly", passing: "running", none: "stopped" } as const satisfies Record<Status, TextName>;
 
-/** What the orchestrator keeps running. */
+/** Lists the services that the orchestrator runs. */
 export function Deployments() {
   return (
     <>
@@ -50,7 +50,7 @@ export function Deployments() {
           </>
         }
         row={({ Name, Status, Program, Running, Wanted, Update }) => (
-          <a class="row" href={hrefOf("tasks", Name)}>
+          <a class="row" href={buildHref("tasks", Name)}>
             <State status={Status} word={t(DEPLOYMENT_STATES[Status])} />
             <b>{Name}</b>
             <span class="more">{Program}</span>
@@ -76,7 +76,7 @@ interface TaskRow {
 }
 export const TASK_STATES = { critical: "failed", warning: "onItsWay", passing: "running", none: "ended" } as const satisfies Record<Status, TextName>;
 
-/** Every task, those that failed or wait first, with the reason. */
+/** Lists all tasks with the reason for their state, failed and pending ones first. */
 export function AllTasks() {
   return (
     <>
@@ -89,7 +89,7 @@ export function AllTasks() {
         keyOf={({ ID }) => ID}
         empty={t("noneYet")}
         row={({ Name, Service, Status, State: state, Node, Reason }) => (
-          <a class="row" href={hrefOf("tasks", Service)}>
+          <a class="row" href={buildHref("tasks", Service)}>
             <State status={Status} word={state} />
             <b>{Name}</b>
             <span class="more">{Reason}</span>

@@ -5,7 +5,7 @@ export const ACCESS_TEXTS = {
   policies: { en: "Policies", ru: "Политики", zh: "策略" },
   roles: { en: "Roles", ru: "Роли", zh: "角色" },
   accessIsOff: {
-    en: "Access control is off: everybody who reaches this agent may read and change everything. To turn it on, add this to the configuration:",
+    en: "Access control is disabled. Anyone who can reach this agent can read and change everything. To enable it, add this to the configuration:",
     ru: "Контроль доступа выключен: любой, кому доступен этот агент, может всё читать и менять. Чтобы включить его, добавьте в конфигурацию:",
     zh: "访问控制未启用：任何能访问此代理的人都可以读取和更改所有内容。要启用，请在配置中加入：",
   },
@@ -17,7 +17,7 @@ export const ACCESS_TEXTS = {
   useHere: { en: "Use in this tab", ru: "Использовать в этой вкладке", zh: "在此标签页使用" },
   token: { en: "Token", ru: "Токен", zh: "令牌" },
   notLoggedIn: {
-    en: "You are not logged in and may see only part of this, or nothing.",
+    en: "You are not logged in, so some or all data may be hidden.",
     ru: "Вы не вошли, поэтому видите только часть данных или ничего.",
     zh: "您尚未登录，可能只能看到部分内容或看不到内容。",
   },
@@ -26,6 +26,6 @@ export const ACCESS_TEXTS = {
   loggedInAs: { en: "Logged in: {name}", ru: "Выполнен вход: {name}", zh: "已登录：{name}" },
   loggedOut: { en: "Logged out.", ru: "Вы вышли.", zh: "已退出。" },
   tokenIsKept: { en: "The token is kept until this tab is closed.", ru: "Токен хранится, пока открыта эта вкладка.", zh: "令牌仅保留到此标签页关闭。" },
-  tokenUnknown: { en: "The agent does not know this token.", ru: "Агент не знает такого токена.", zh: "代理不认识该令牌。" },
-  noTokenNeeded: { en: "Access control is off, so no token is needed.", ru: "Контроль доступа выключен, токен не нужен.", zh: "访问控制未启用，无需令牌。" },
+  tokenUnknown: { en: "The agent does not recognize this token.", ru: "Агент не знает такого токена.", zh: "代理不认识该令牌。" },
+  noTokenNeeded: { en: "Access control is disabled, so no token is needed.", ru: "Контроль доступа выключен, токен не нужен.", zh: "访问控制未启用，无需令牌。" },
 } as const satisfies Record<string, Text>;

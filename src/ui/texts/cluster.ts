@@ -1,9 +1,9 @@
 import type { Text } from "./text.ts";
 
-/** Of the cluster and of the time line. */
+/** Messages for the cluster and events pages. */
 export const CLUSTER_TEXTS = {
   healthy: { en: "Healthy", ru: "В норме", zh: "健康" },
-  notHealthy: { en: "Not healthy", ru: "Есть неполадки", zh: "异常" },
+  notHealthy: { en: "Unhealthy", ru: "Есть неполадки", zh: "异常" },
   ifOneMoreFails: { en: "If one more server fails", ru: "Если откажет ещё один сервер", zh: "若再有一台服务器故障" },
   goesOn: { en: "the cluster keeps working", ru: "кластер продолжит работу", zh: "集群继续工作" },
   stopsWriting: { en: "the cluster stops accepting writes", ru: "кластер перестанет принимать запись", zh: "集群将停止接受写入" },
@@ -20,17 +20,17 @@ export const CLUSTER_TEXTS = {
   follower: { en: "Follower", ru: "Ведомый", zh: "跟随者" },
   candidate: { en: "Candidate", ru: "Кандидат", zh: "候选者" },
   learner: { en: "Not voting yet", ru: "Пока без голоса", zh: "尚无投票权" },
-  doesNotAnswer: { en: "Does not answer", ru: "Не отвечает", zh: "无响应" },
+  doesNotAnswer: { en: "Not responding", ru: "Не отвечает", zh: "无响应" },
   letLead: { en: "Make leader", ru: "Сделать лидером", zh: "设为领导者" },
-  handOverReally: { en: "Hand leadership to {name}?", ru: "Передать лидерство серверу {name}?", zh: "确定将领导权移交给 {name}？" },
+  handOverReally: { en: "Transfer leadership to {name}?", ru: "Передать лидерство серверу {name}?", zh: "确定将领导权移交给 {name}？" },
   waitsForWrite: {
-    en: "The next write shows here how it travels through the cluster.",
+    en: "A replication trace will appear here after the next write.",
     ru: "Здесь появится путь следующей записи по кластеру.",
     zh: "下一次写入在集群中的过程将显示在这里。",
   },
   wayOfEntry: { en: "How entry {index} was committed", ru: "Как была зафиксирована запись {index}", zh: "条目 {index} 的提交过程" },
   withOthers: { en: { one: "together with {n} other", other: "together with {n} others" }, ru: { other: "вместе с ещё {n}" }, zh: "与另外 {n} 条一起" },
-  onDiskOf: { en: "On disk at {name}", ru: "На диске {name}", zh: "已写入 {name} 的磁盘" },
+  onDiskOf: { en: "Written to disk on {name}", ru: "На диске {name}", zh: "已写入 {name} 的磁盘" },
   members: { en: "Members", ru: "Участники", zh: "成员" },
   alive: { en: "Alive", ru: "Работает", zh: "在线" },
   leaving: { en: "Leaving", ru: "Уходит", zh: "正在离开" },
@@ -38,7 +38,7 @@ export const CLUSTER_TEXTS = {
   failed: { en: "Failed", ru: "Отказ", zh: "故障" },
   forget: { en: "Remove", ru: "Исключить", zh: "移除" },
   forgetReally: { en: "Remove {name} from the cluster?", ru: "Исключить {name} из кластера?", zh: "确定将 {name} 从集群移除？" },
-  isSuspectedBy: { en: "does not respond, according to {by}", ru: "не отвечает, сообщает {by}", zh: "无响应（报告者：{by}）" },
+  isSuspectedBy: { en: "is suspected of failure by {by}", ru: "не отвечает, сообщает {by}", zh: "无响应（报告者：{by}）" },
 
   onlyOfKind: { en: "Show only", ru: "Показать только", zh: "仅显示" },
   laneCluster: { en: "Leadership", ru: "Лидерство", zh: "领导权" },
@@ -47,11 +47,11 @@ export const CLUSTER_TEXTS = {
   laneDeployments: { en: "Deployments", ru: "Развёртывания", zh: "部署" },
   laneKeys: { en: "Keys", ru: "Ключи", zh: "键值" },
   times: { en: "{n} times", ru: { one: "{n} раз", few: "{n} раза", other: "{n} раз" }, zh: "{n} 次" },
-  nothingHappened: { en: "Nothing has happened yet.", ru: "Пока ничего не произошло.", zh: "尚无事件。" },
-  sameForCurl: { en: "The same in a terminal:", ru: "То же самое в терминале:", zh: "在终端中查看：" },
-  leaderIs: { en: "{name} leads in term {term}", ru: "{name} стал лидером, срок {term}", zh: "{name} 成为领导者（任期 {term}）" },
+  nothingHappened: { en: "No events yet.", ru: "Пока ничего не произошло.", zh: "尚无事件。" },
+  sameForCurl: { en: "To follow events in a terminal:", ru: "То же самое в терминале:", zh: "在终端中查看：" },
+  leaderIs: { en: "{name} became leader in term {term}", ru: "{name} стал лидером, срок {term}", zh: "{name} 成为领导者（任期 {term}）" },
   leaderLost: { en: "The cluster has no leader", ru: "У кластера нет лидера", zh: "集群没有领导者" },
-  electionBy: { en: "{name} stands for election in term {term}", ru: "{name} начал выборы, срок {term}", zh: "{name} 发起选举（任期 {term}）" },
+  electionBy: { en: "{name} started an election for term {term}", ru: "{name} начал выборы, срок {term}", zh: "{name} 发起选举（任期 {term}）" },
   stateRestored: { en: "A snapshot was restored", ru: "Восстановлено из снимка", zh: "已从快照恢复" },
   memberJoined: { en: "joined", ru: "присоединился", zh: "已加入" },
   memberLeft: { en: "left", ru: "ушёл", zh: "已离开" },

@@ -1,6 +1,9 @@
 import type { Text } from "./text.ts";
 
-/** Of all pages, of services and of nodes. Words of the API stay as they are in it where the language has no settled word of its own. */
+/**
+ * Messages shared by all pages, and those for services and nodes. API terms stay untranslated where
+ * a language has no established equivalent.
+ */
 export const COMMON_TEXTS = {
   services: { en: "Services", ru: "Сервисы", zh: "服务" },
   nodes: { en: "Nodes", ru: "Узлы", zh: "节点" },
@@ -17,7 +20,7 @@ export const COMMON_TEXTS = {
 
   live: { en: "Live", ru: "Онлайн", zh: "实时" },
   notReachedFor: { en: "No connection for {time}", ru: "Нет связи: {time}", zh: "已断开 {time}" },
-  notReached: { en: "The agent cannot be reached. Trying again …", ru: "Агент недоступен. Повторяем попытку…", zh: "无法连接到代理，正在重试……" },
+  notReached: { en: "The agent cannot be reached. Retrying…", ru: "Агент недоступен. Повторяем попытку…", zh: "无法连接到代理，正在重试……" },
   notReachedNothingDone: {
     en: "The agent cannot be reached, so nothing was changed.",
     ru: "Агент недоступен, поэтому ничего не изменено.",
@@ -29,8 +32,8 @@ export const COMMON_TEXTS = {
     zh: "无法连接到代理，当前显示的内容可能已过时。",
   },
   loading: { en: "Loading …", ru: "Загрузка…", zh: "加载中……" },
-  answeredWith: { en: "The agent answered with status {status}", ru: "Агент ответил кодом {status}", zh: "代理返回状态码 {status}" },
-  mayNotSee: { en: "Your token does not allow this page.", ru: "Ваш токен не даёт доступа к этой странице.", zh: "当前令牌无权查看此页面。" },
+  answeredWith: { en: "The agent responded with status {status}", ru: "Агент ответил кодом {status}", zh: "代理返回状态码 {status}" },
+  mayNotSee: { en: "Your token does not have permission to view this page.", ru: "Ваш токен не даёт доступа к этой странице.", zh: "当前令牌无权查看此页面。" },
   useToken: { en: "Log in with another token", ru: "Войти с другим токеном", zh: "使用其他令牌登录" },
   noSuchThing: { en: "This no longer exists.", ru: "Этого больше не существует.", zh: "该内容已不存在。" },
   nothingFound: { en: "Nothing matches the filter.", ru: "Под фильтр ничего не подходит.", zh: "没有符合筛选条件的内容。" },
@@ -92,7 +95,7 @@ export const COMMON_TEXTS = {
   noSessions: { en: "No sessions.", ru: "Сессий нет.", zh: "没有会话。" },
   endSession: { en: "End", ru: "Завершить", zh: "结束" },
   endSessionReally: {
-    en: "End session {name}? Locks held by it are released.",
+    en: "End session {name}? Its locks will be released.",
     ru: "Завершить сессию {name}? Её блокировки будут сняты.",
     zh: "确定结束会话 {name}？它持有的锁将被释放。",
   },

@@ -15,17 +15,17 @@ export const KEY_TEXTS = {
   emptyValue: { en: "(empty)", ru: "(пусто)", zh: "（空）" },
   whatChanges: { en: "Changes", ru: "Изменения", zh: "更改" },
   changedMeanwhile: {
-    en: "Somebody else has changed this key in the meantime. The page now shows the new value; save again to replace it.",
+    en: "This key was changed by someone else. The page now shows the new value; save again to replace it.",
     ru: "Этот ключ тем временем изменил кто-то другой. На странице уже новое значение; сохраните ещё раз, чтобы заменить его.",
     zh: "此键已被他人修改，页面已显示新值。再次保存将覆盖它。",
   },
   notUndone: {
-    en: "Somebody else has changed this key in the meantime, so nothing was undone.",
+    en: "This key was changed by someone else, so nothing was undone.",
     ru: "Этот ключ тем временем изменил кто-то другой, поэтому отмена не выполнена.",
     zh: "此键已被他人修改，未执行撤销。",
   },
   noText: {
-    en: "This value is binary ({size}). It cannot be edited here, because that would damage it.",
+    en: "This value is binary ({size}) and cannot be edited here.",
     ru: "Это двоичное значение ({size}). Здесь его нельзя изменить, не повредив.",
     zh: "该值为二进制数据（{size}），在此编辑会损坏它。",
   },

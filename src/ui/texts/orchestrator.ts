@@ -15,7 +15,7 @@ export const ORCHESTRATOR_TEXTS = {
   },
   noStacks: { en: "No stacks are deployed. To deploy one:", ru: "Стеков пока нет. Развернуть стек:", zh: "尚无堆栈。部署方法：" },
   notRunning: { en: "Not running", ru: "Не работает", zh: "未运行" },
-  partly: { en: "Partly running", ru: "Частично", zh: "部分运行" },
+  partly: { en: "Partially running", ru: "Частично", zh: "部分运行" },
   running: { en: "Running", ru: "Работает", zh: "运行中" },
   stopped: { en: "Stopped", ru: "Остановлен", zh: "已停止" },
   onItsWay: { en: "Starting or waiting", ru: "Запуск или ожидание", zh: "启动中或等待中" },
@@ -25,11 +25,11 @@ export const ORCHESTRATOR_TEXTS = {
   onNodes: { en: { one: "on {n} node", other: "on {n} nodes" }, ru: { one: "на {n} узле", other: "на {n} узлах" }, zh: "{n} 个节点" },
   onNode: { en: "on {node}", ru: "на {node}", zh: "位于 {node}" },
   notOrchestrated: {
-    en: "Kvorum does not run this service; it was only registered. Its tasks and logs are with whoever started it.",
+    en: "This service is registered but not run by Kvorum, so it has no tasks or logs here.",
     ru: "Kvorum не запускает этот сервис: он только зарегистрирован. Задачи и журналы есть у того, кто его запустил.",
     zh: "此服务仅在 Kvorum 中注册，并非由其运行，因此没有任务和日志。",
   },
-  healthOfInstances: { en: "Health of its instances", ru: "Состояние экземпляров", zh: "实例健康状况" },
+  healthOfInstances: { en: "Instance health", ru: "Состояние экземпляров", zh: "实例健康状况" },
   moreTasks: {
     en: { one: "{n} more task", other: "{n} more tasks" },
     ru: { one: "Ещё {n} задача", few: "Ещё {n} задачи", other: "Ещё {n} задач" },
@@ -49,9 +49,9 @@ export const ORCHESTRATOR_TEXTS = {
   stack: { en: "Stack", ru: "Стек", zh: "堆栈" },
   createdAt: { en: "Created", ru: "Создан", zh: "创建时间" },
 
-  takesTasks: { en: "This node takes tasks.", ru: "Узел принимает задачи.", zh: "此节点可接收任务。" },
+  takesTasks: { en: "This node accepts tasks.", ru: "Узел принимает задачи.", zh: "此节点可接收任务。" },
   takesNoNewTasks: {
-    en: "This node keeps its tasks and takes no new ones.",
+    en: "This node keeps its current tasks but accepts no new ones.",
     ru: "Узел сохраняет свои задачи, но не принимает новые.",
     zh: "此节点保留现有任务，不接收新任务。",
   },

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freeLoopback } from "../../support/addresses.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
-import { PROGRAM, peer } from "../../support/programs.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { PROGRAM, findPeerProgram } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { MODE } from "../replay/suite.ts";
 import type { Profile } from "./scenario.ts";
@@ -23,7 +23,7 @@ export interface Agent {
 export class Agents {
   readonly profile: Profile;
   readonly all: Agent[] = [];
-  readonly #directory = scratchFolder("conformance");
+  readonly #directory = createTempDirectory("conformance");
 
   constructor(profile: Profile) {
     this.profile = profile;
@@ -70,7 +70,7 @@ export class Agents {
       `-config-file=${configFile}`,
       ...this.all.filter((other) => other !== agent).map(({ host }) => `-retry-join=${host}`),
     ];
-    const command = MODE === "replay" ? PROGRAM : peer("usr/bin/consul");
+    const command = MODE === "replay" ? PROGRAM : findPeerProgram("usr/bin/consul");
     assert(command !== undefined, "Consul is not installed; run scripts/peers");
     agent.process = new RunningProgram({ command, args, logFile: join(agent.directory, "log") });
   }
@@ -88,7 +88,7 @@ export class Agents {
 
   async stop(): Promise<void> {
     await Promise.all(this.all.map((agent) => agent.process?.kill()));
-    removeFolder(this.#directory);
+    removeDirectory(this.#directory);
   }
 
   async #seesAllServers(agent: Agent): Promise<boolean> {

@@ -3,8 +3,8 @@ import { execFileSync } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { Host } from "../../e2e/docker/host.ts";
-import { missingForNetworks, Network } from "../../support/network.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { findMissingNetworkRequirement, Network } from "../../support/network.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { type Failure, type SendOptions, send } from "../replay/http.ts";
 import { tryParseJson } from "../replay/json.ts";
@@ -26,13 +26,13 @@ const IMAGE_COMMANDS = { "busybox:latest": ["sh"], "idle:1": IDLE_COMMAND, "idle
 export function findMissingRequirement(): string | undefined {
   const hasDocker = existsSync(DOCKERD) && existsSync(DOCKER) && execFileSync(DOCKER, ["--version"]).includes(RECORDED_VERSION);
   if (!hasDocker) return `docker.io ${RECORDED_VERSION}, for the Swarm recordings`;
-  return existsSync(BUSYBOX) ? missingForNetworks() : "busybox-static, for an image";
+  return existsSync(BUSYBOX) ? findMissingNetworkRequirement() : "busybox-static, for an image";
 }
 
 /** Docker hosts on an isolated network, each with an engine and a Kvorum agent. */
 export class Hosts {
   readonly all: readonly Host[];
-  readonly directory = scratchFolder("swarm");
+  readonly directory = createTempDirectory("swarm");
   readonly cliDirectory = join(this.directory, "cli");
   readonly #network: Network;
   readonly #poweredOff = new Set<Host>();
@@ -60,7 +60,7 @@ export class Hosts {
   async stop(): Promise<void> {
     await Promise.all(this.all.map((host) => host[Symbol.asyncDispose]()));
     this.#network[Symbol.dispose]();
-    removeFolder(this.directory);
+    removeDirectory(this.directory);
   }
 
   find(name: string): Host {

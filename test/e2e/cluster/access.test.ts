@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { SignJWT } from "jose";
 import { freeLoopback } from "../../support/addresses.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { kvorum } from "../../unit/cli/support.ts";
@@ -21,21 +21,21 @@ describe("a cluster with access control", { timeout: 120_000 }, () => {
   let client: RunningProgram;
 
   before(async () => {
-    folder = scratchFolder("access");
+    folder = createTempDirectory("access");
     network = await freeLoopback();
-    server = agent("server", 1, { server: true, bootstrap: true, acl: acl({ master: MASTER, agent: MASTER }) });
-    await until("there is a leader that knows the first token", async () => (await ask(1, "GET", "/v1/acl/tokens", MASTER)).status === 200);
+    server = startAgent("server", 1, { server: true, bootstrap: true, acl: acl({ master: MASTER, agent: MASTER }) });
+    await until("a leader accepts the initial management token", async () => (await send(1, "GET", "/v1/acl/tokens", MASTER)).status === 200);
   });
   after(async () => {
     for (const each of [client, server]) await each?.terminate();
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
   function acl(tokens: Readonly<Record<string, string>>): object {
     return { enabled: true, default_policy: "deny", down_policy: "extend-cache", tokens };
   }
 
-  function agent(name: string, last: number, settings: object): RunningProgram {
+  function startAgent(name: string, last: number, settings: object): RunningProgram {
     const file = join(folder, `${name}.json`);
     const address = `${network}.${last}`;
     const common = { node_name: name, data_dir: join(folder, name), bind_addr: address, client_addr: address, disable_update_check: true };
@@ -43,14 +43,14 @@ describe("a cluster with access control", { timeout: 120_000 }, () => {
     return new RunningProgram({ command: PROGRAM, args: ["agent", `-config-file=${file}`], logFile: join(folder, `${name}.log`) });
   }
 
-  interface Answer {
+  interface HttpResult {
     readonly status: number;
     readonly text: string;
     /** The permission that was missing. */
     readonly missing?: string;
   }
 
-  async function ask(last: number, method: string, path: string, token = "", body?: object): Promise<Answer> {
+  async function send(last: number, method: string, path: string, token = "", body?: object): Promise<HttpResult> {
     const headers: Record<string, string> = token === "" ? {} : { "X-Consul-Token": token };
     try {
       const answer = await fetch(`http://${network}.${last}:8500${path}`, { method, headers, ...(body === undefined ? {} : { body: JSON.stringify(body) }) });
@@ -61,33 +61,33 @@ describe("a cluster with access control", { timeout: 120_000 }, () => {
     }
   }
 
-  async function tokenWith(rules: string, name: string): Promise<string> {
-    assert.equal((await ask(1, "PUT", "/v1/acl/policy", MASTER, { Name: name, Rules: rules })).status, 200);
-    const made = await ask(1, "PUT", "/v1/acl/token", MASTER, { Policies: [{ Name: name }] });
+  async function createToken(rules: string, name: string): Promise<string> {
+    assert.equal((await send(1, "PUT", "/v1/acl/policy", MASTER, { Name: name, Rules: rules })).status, 200);
+    const made = await send(1, "PUT", "/v1/acl/token", MASTER, { Policies: [{ Name: name }] });
     return (JSON.parse(made.text) as { readonly SecretID: string }).SecretID;
   }
 
-  it("takes a client agent in by its token; its services reach the catalog by theirs", async () => {
-    const agentToken = await tokenWith('node "client" { policy = "write" }', "client-agent");
-    client = agent("client", 2, { retry_join: [`${network}.1`], acl: acl({ agent: agentToken, agent_master: RECOVERY }) });
-    await until("the node is in the catalog", async () => (await ask(1, "GET", "/v1/catalog/node/client", MASTER)).text.includes('"client"'));
+  it("registers a client agent with the agent token and its services with their own tokens", async () => {
+    const agentToken = await createToken('node "client" { policy = "write" }', "client-agent");
+    client = startAgent("client", 2, { retry_join: [`${network}.1`], acl: acl({ agent: agentToken, agent_master: RECOVERY }) });
+    await until("the node is in the catalog", async () => (await send(1, "GET", "/v1/catalog/node/client", MASTER)).text.includes('"client"'));
 
-    const web = await tokenWith('service "web" { policy = "write" } node_prefix "" { policy = "read" }', "web");
-    assert.equal((await ask(2, "PUT", "/v1/agent/service/register", "", { Name: "web" })).status, 403);
-    const refused = await ask(2, "PUT", "/v1/agent/service/register", web, { Name: "db" });
+    const web = await createToken('service "web" { policy = "write" } node_prefix "" { policy = "read" }', "web");
+    assert.equal((await send(2, "PUT", "/v1/agent/service/register", "", { Name: "web" })).status, 403);
+    const refused = await send(2, "PUT", "/v1/agent/service/register", web, { Name: "db" });
     assert.equal(refused.text, "Permission denied: Missing service:write on db");
     assert.match(refused.missing ?? "", /^service "db": write, token [0-9a-f-]{36}$/);
-    const write = await ask(2, "PUT", "/v1/kv/gruppe%C3%BC", web, { x: 1 });
-    assert.match(write.missing ?? "", /^key "gruppe\\u00fc": write, token [0-9a-f-]{36}$/, "a server's reason reaches a client of another agent");
-    assert.equal((await ask(2, "PUT", "/v1/agent/service/register", web, { Name: "web", Port: 80 })).status, 200);
-    await until("the service is in the catalog", async () => (await ask(1, "GET", "/v1/catalog/service/web", web)).text.includes('"web"'));
+    const write = await send(2, "PUT", "/v1/kv/gruppe%C3%BC", web, { x: 1 });
+    assert.match(write.missing ?? "", /^key "gruppe\\u00fc": write, token [0-9a-f-]{36}$/, "a client agent forwards the server's denial reason");
+    assert.equal((await send(2, "PUT", "/v1/agent/service/register", web, { Name: "web", Port: 80 })).status, 200);
+    await until("the service is in the catalog", async () => (await send(1, "GET", "/v1/catalog/service/web", web)).text.includes('"web"'));
   });
 
-  it("lists keys in pages of what the token may see, through a client agent", async () => {
+  it("paginates only the keys that the token may read, through a client agent", async () => {
     const visible = ["p/a", "p/b &ü+%", "p/d/1", "p/d/2", "p/e"];
-    for (const key of [...visible, "o", "p/c1", "p/c2", "p/c3", "p/f", "q"]) await ask(1, "PUT", `/v1/kv/${encodeURI(key)}`, MASTER, {});
-    const token = await tokenWith('key_prefix "" { policy = "read" } key_prefix "p/c" { policy = "deny" } key "p/f" { policy = "deny" }', "pages");
-    const pagesOf = async (query: string): Promise<string[][]> => {
+    for (const key of [...visible, "o", "p/c1", "p/c2", "p/c3", "p/f", "q"]) await send(1, "PUT", `/v1/kv/${encodeURI(key)}`, MASTER, {});
+    const token = await createToken('key_prefix "" { policy = "read" } key_prefix "p/c" { policy = "deny" } key "p/f" { policy = "deny" }', "pages");
+    const fetchPages = async (query: string): Promise<string[][]> => {
       const pages: string[][] = [];
       for (let next: string | null = ""; next !== null; ) {
         const answer: Response = await fetch(`http://${network}.2:8500/v1/kv/p/?${query}&after=${next}&token=${token}`);
@@ -98,43 +98,43 @@ describe("a cluster with access control", { timeout: 120_000 }, () => {
     };
 
     for (const way of ["keys", "recurse"]) {
-      assert.deepEqual(await pagesOf(`${way}&limit=2`), [visible.slice(0, 2), visible.slice(2, 4), ["p/e"]]);
-      assert.deepEqual(await pagesOf(`${way}&limit=5`), [visible]);
+      assert.deepEqual(await fetchPages(`${way}&limit=2`), [visible.slice(0, 2), visible.slice(2, 4), ["p/e"]]);
+      assert.deepEqual(await fetchPages(`${way}&limit=5`), [visible]);
     }
-    assert.deepEqual(await pagesOf("keys&separator=/&limit=1"), [["p/a"], ["p/b &ü+%"], ["p/d/"], ["p/e"]]);
-    assert.equal((await ask(2, "GET", "/v1/kv/p/?keys&after=p/e", token)).status, 404);
-    assert.match((await ask(2, "GET", "/v1/kv/p/?keys&limit=many", token)).text, /Invalid "limit": a whole number/);
+    assert.deepEqual(await fetchPages("keys&separator=/&limit=1"), [["p/a"], ["p/b &ü+%"], ["p/d/"], ["p/e"]]);
+    assert.equal((await send(2, "GET", "/v1/kv/p/?keys&after=p/e", token)).status, 404);
+    assert.match((await send(2, "GET", "/v1/kv/p/?keys&limit=many", token)).text, /Invalid "limit": a whole number/);
   });
 
-  it("lets agents run tasks by their own tokens", async () => {
+  it("marks nodes ready when they authenticate with their agent tokens", async () => {
     const env = { CONSUL_HTTP_ADDR: `${network}.1:8500`, CONSUL_HTTP_TOKEN: MASTER };
     const nodes = async (): Promise<string> => (await kvorum(["node", "ls"], { env })).out;
     await until("both nodes are ready", async () => (await nodes()).match(/ (server|client) +Ready /g)?.length === 2);
   });
 
-  it("brings services without a token into the catalog by acl.tokens.default, not by the agent's", async () => {
-    const shop = await tokenWith('service "shop" { policy = "write" }', "shop");
+  it("registers services that have no token with acl.tokens.default, not the agent token", async () => {
+    const shop = await createToken('service "shop" { policy = "write" }', "shop");
     const setDefault = async (token: string): Promise<void> =>
-      assert.equal((await ask(2, "PUT", "/v1/agent/token/default", RECOVERY, { Token: token })).status, 200);
+      assert.equal((await send(2, "PUT", "/v1/agent/token/default", RECOVERY, { Token: token })).status, 200);
     await setDefault(shop);
-    assert.equal((await ask(2, "PUT", "/v1/agent/service/register", "", { Name: "shop" })).status, 200);
-    await until("the service is in the catalog", async () => (await ask(1, "GET", "/v1/catalog/service/shop", MASTER)).text.includes('"shop"'));
+    assert.equal((await send(2, "PUT", "/v1/agent/service/register", "", { Name: "shop" })).status, 200);
+    await until("the service is in the catalog", async () => (await send(1, "GET", "/v1/catalog/service/shop", MASTER)).text.includes('"shop"'));
     await setDefault("");
   });
 
-  it("tells who may see a service how it fares, also where that is for the node's sake", async () => {
-    const reader = await tokenWith('service "web" { policy = "read" }', "reader");
-    const health = async (by: string, token: string): Promise<number> => (await ask(2, "GET", `/v1/agent/health/service/${by}`, token)).status;
+  it("reports service health, including node checks, to a token with service read access", async () => {
+    const reader = await createToken('service "web" { policy = "read" }', "reader");
+    const health = async (by: string, token: string): Promise<number> => (await send(2, "GET", `/v1/agent/health/service/${by}`, token)).status;
     assert.deepEqual([await health("name/web", reader), await health("id/web", reader)], [200, 200]);
-    assert.equal((await ask(2, "PUT", "/v1/agent/check/register", MASTER, { Name: "disk", ID: "disk", TTL: "60s" })).status, 200);
+    assert.equal((await send(2, "PUT", "/v1/agent/check/register", MASTER, { Name: "disk", ID: "disk", TTL: "60s" })).status, 200);
     assert.deepEqual([await health("name/web", reader), await health("id/web", reader)], [503, 503]);
     assert.deepEqual([await health("name/web", ""), await health("id/web", ""), await health("name/nothing", "")], [403, 403, 403]);
-    assert.equal((await ask(2, "PUT", "/v1/agent/check/deregister/disk", MASTER)).status, 200);
+    assert.equal((await send(2, "PUT", "/v1/agent/check/deregister/disk", MASTER)).status, 200);
   });
 
-  it("shows a stranger nothing, by HTTP and by DNS", async () => {
-    assert.deepEqual(await ask(2, "GET", "/v1/catalog/service/web"), { status: 200, text: "[]" });
-    assert.equal((await ask(2, "GET", "/v1/kv/a")).status, 403);
+  it("hides all data from anonymous HTTP and DNS clients", async () => {
+    assert.deepEqual(await send(2, "GET", "/v1/catalog/service/web"), { status: 200, text: "[]" });
+    assert.equal((await send(2, "GET", "/v1/kv/a")).status, 403);
     for (const last of [1, 2]) {
       const dns = new Resolver({ timeout: 2_000 });
       dns.setServers([`${network}.${last}:8600`]);
@@ -142,35 +142,35 @@ describe("a cluster with access control", { timeout: 120_000 }, () => {
     }
   });
 
-  it("gives a token to whom an auth method knows, and takes it back", async () => {
+  it("issues a token on auth method login and revokes it on logout", async () => {
     const { publicKey, privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
     const keys = [publicKey.export({ type: "spki", format: "pem" })];
     const method = { Name: "staff", Type: "jwt", MaxTokenTTL: "5m", Config: { JWTValidationPubKeys: keys, ClaimMappings: { sub: "user" } } };
-    assert.equal((await ask(1, "PUT", "/v1/acl/auth-method", MASTER, method)).status, 200);
+    assert.equal((await send(1, "PUT", "/v1/acl/auth-method", MASTER, method)).status, 200);
     const rule = { AuthMethod: "staff", BindType: "service", BindName: "of-$" + "{value.user}", Selector: "value.user==bob" };
-    assert.equal((await ask(1, "PUT", "/v1/acl/binding-rule", MASTER, rule)).status, 200);
+    assert.equal((await send(1, "PUT", "/v1/acl/binding-rule", MASTER, rule)).status, 200);
     const login = async (user: string): Promise<{ readonly status: number; readonly text: string }> => {
       const token = await new SignJWT({ sub: user }).setProtectedHeader({ alg: "RS256" }).setExpirationTime("1m").sign(privateKey);
-      return ask(2, "POST", "/v1/acl/login", "", { AuthMethod: "staff", BearerToken: token });
+      return send(2, "POST", "/v1/acl/login", "", { AuthMethod: "staff", BearerToken: token });
     };
 
     assert.equal((await login("eve")).status, 403);
     const { SecretID: secret } = JSON.parse((await login("bob")).text) as { readonly SecretID: string };
-    assert.equal((await ask(2, "PUT", "/v1/agent/service/register", secret, { Name: "of-bob" })).status, 200);
-    assert.equal((await ask(2, "POST", "/v1/acl/logout", secret)).status, 200);
-    assert.equal((await ask(1, "GET", "/v1/kv/a", secret)).text, "ACL not found");
+    assert.equal((await send(2, "PUT", "/v1/agent/service/register", secret, { Name: "of-bob" })).status, 200);
+    assert.equal((await send(2, "POST", "/v1/acl/logout", secret)).status, 200);
+    assert.equal((await send(1, "GET", "/v1/kv/a", secret)).text, "ACL not found");
   });
 
-  it("makes a legacy token without a type a client token", async () => {
-    const { ID } = JSON.parse((await ask(1, "PUT", "/v1/acl/create", MASTER, { Name: "old" })).text) as { readonly ID: string };
-    assert.match((await ask(1, "GET", `/v1/acl/info/${ID}`, MASTER)).text, /"Type":"client"/);
+  it("defaults a legacy token's type to client", async () => {
+    const { ID } = JSON.parse((await send(1, "PUT", "/v1/acl/create", MASTER, { Name: "old" })).text) as { readonly ID: string };
+    assert.match((await send(1, "GET", `/v1/acl/info/${ID}`, MASTER)).text, /"Type":"client"/);
   });
 
-  it("announces access control in the tags of its members", async () => {
-    assert.equal((await ask(1, "GET", "/v1/agent/members", MASTER)).text.match(/"acls":"1"/g)?.length, 2);
+  it("advertises ACL support in member tags", async () => {
+    assert.equal((await send(1, "GET", "/v1/agent/members", MASTER)).text.match(/"acls":"1"/g)?.length, 2);
   });
 
-  it("is managed from the command line, with the output of Consul's", async () => {
+  it("supports the acl commands with Consul's output format", async () => {
     const env = { CONSUL_HTTP_ADDR: `${network}.1:8500`, CONSUL_HTTP_TOKEN: MASTER };
     const acl = async (...argv: readonly string[]): Promise<string> => {
       const { code, out, err } = await kvorum(["acl", ...argv], { env });
@@ -200,9 +200,9 @@ Service Identities:
     assert.deepEqual(gone, { code: 1, out: "", err: "Error determining policy ID: No such policy with name cli\n" });
   });
 
-  it("lets the agent be looked after while no server can be reached", async () => {
+  it("accepts the agent recovery token while no server is reachable", async () => {
     await server.kill();
-    assert.equal((await ask(2, "GET", "/v1/agent/self", RECOVERY)).status, 200);
-    assert.equal((await ask(2, "GET", "/v1/agent/self")).status, 403);
+    assert.equal((await send(2, "GET", "/v1/agent/self", RECOVERY)).status, 200);
+    assert.equal((await send(2, "GET", "/v1/agent/self")).status, 403);
   });
 });

@@ -3,11 +3,11 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { Machine } from "../../support/machine.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 
 describe("stopping the agent of a node that runs a task", { timeout: 240_000 }, () => {
-  const directory = scratchFolder("agent-restart");
+  const directory = createTempDirectory("agent-restart");
   let manager: Machine;
   let worker: Machine;
 
@@ -34,7 +34,7 @@ describe("stopping the agent of a node that runs a task", { timeout: 240_000 }, 
     if (!worker.program.running) await worker.start();
     await worker.try(["swarm", "leave", "--force"]);
     await Promise.all([manager.kill(), worker.kill()]);
-    removeFolder(directory);
+    removeDirectory(directory);
   });
 
   it("keeps the task after SIGTERM although gossip reports a failure", async () => {

@@ -5,20 +5,23 @@ import { ROUTES } from "../../../src/api/consul/routes/index.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { QUICK_GOSSIP } from "../../support/catalog.ts";
 import { Cluster } from "../../support/cluster.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 
-const NOBODY = "00000000-0000-0000-0000-000000000009";
+const UNKNOWN_ID = "00000000-0000-0000-0000-000000000009";
 const SERVICE = '"Service":"web","ID":"web-$me","Port":80';
 
-/** A request and the status of its answer. `$me` stands for the agent that is asked, so that nobody meets what another one's request left. */
+/**
+ * Requests with their expected status. `$me` is replaced with the target agent's name, so that
+ * requests to different agents do not interfere.
+ */
 const REQUESTS: readonly (readonly [status: number, method: string, path: string, body?: string])[] = [
   [200, "PUT", "kv/$me/a?flags=18446744073709551615", "x"],
   [200, "PUT", "kv/$me/%ff%e2%82%ac?cas=0", "x"],
   [200, "PUT", "kv/$me/a?cas=18446744073709551615", "x"],
-  [500, "PUT", `kv/$me/a?acquire=${NOBODY}`, "x"],
+  [500, "PUT", `kv/$me/a?acquire=${UNKNOWN_ID}`, "x"],
   [200, "GET", "kv/$me/a?max_stale=1500us"],
   [200, "GET", "kv/$me/a?stale&max_stale=-5s"],
   [200, "GET", "kv/$me/a?index=9007199254740993&wait=1500us"],
@@ -35,9 +38,9 @@ const REQUESTS: readonly (readonly [status: number, method: string, path: string
   [500, "PUT", "session/create", '{"Node":""}'],
   [500, "PUT", "session/create", '{"Behavior":"explode"}'],
   [500, "PUT", "session/create", '{"NodeChecks":["nothing"]}'],
-  [200, "PUT", `session/destroy/${NOBODY}`],
-  [404, "PUT", `session/renew/${NOBODY}`],
-  [200, "GET", `session/info/${NOBODY}`],
+  [200, "PUT", `session/destroy/${UNKNOWN_ID}`],
+  [404, "PUT", `session/renew/${UNKNOWN_ID}`],
+  [200, "GET", `session/info/${UNKNOWN_ID}`],
   [500, "GET", "session/info/x"],
   [200, "GET", "session/node/nobody"],
   [200, "GET", "session/list?filter=ID+==+x"],
@@ -70,12 +73,12 @@ const REQUESTS: readonly (readonly [status: number, method: string, path: string
   [200, "POST", "query", '{"Name":"q-$me","Service":{"Service":"consul","Failover":{"NearestN":1}},"DNS":{"TTL":"1.5s"}}'],
   [500, "POST", "query", '{"Name":"bad-$me"}'],
   [200, "GET", "query"],
-  [404, "GET", `query/${NOBODY}`],
+  [404, "GET", `query/${UNKNOWN_ID}`],
   [200, "GET", "query/q-$me/execute?near=s1"],
   [404, "GET", "query/nothing/execute"],
   [404, "GET", "query/nothing/explain"],
-  [500, "PUT", `query/${NOBODY}`, '{"Service":{"Service":"s"}}'],
-  [500, "DELETE", `query/${NOBODY}`],
+  [500, "PUT", `query/${UNKNOWN_ID}`, '{"Service":{"Service":"s"}}'],
+  [500, "DELETE", `query/${UNKNOWN_ID}`],
   [200, "GET", "status/leader"],
   [200, "GET", "status/peers"],
   [200, "GET", "operator/raft/configuration"],
@@ -101,12 +104,12 @@ const REQUESTS: readonly (readonly [status: number, method: string, path: string
   [200, "PUT", "coordinate/update", '{"Node":"nobody","Coord":{"Vec":[0,0,0,0,0,0,0,1e-9],"Error":1.5,"Adjustment":-0.5,"Height":1e-5}}'],
   [400, "PUT", "coordinate/update", '{"Node":"nobody"}'],
 ];
-/** Areas of the API that servers answer, whichever agent is asked. */
+/** API areas that servers handle, regardless of which agent receives the request. */
 const AREAS = /^\/v1\/(kv|txn|session|catalog|health|internal\/ui|query|status|operator|snapshot|coordinate)(\/|$)/;
-/** Answers of methods that say that there is no such method, and of the mesh, of which nothing is stored. */
-const ELSEWHERE = /^(OPTIONS|\*) |gateway|ingress/;
-/** What each server measures for itself, and what is new with every write. */
-const OWN = [
+/** Routes not covered here: "method not allowed" handlers and service mesh stubs. */
+const EXCLUDED_ROUTES = /^(OPTIONS|\*) |gateway|ingress/;
+/** Patterns that mask values that differ between servers or between writes. */
+const VOLATILE_PATTERNS = [
   [/[0-9a-f]{8}-[0-9a-f-]{27}/g, "UUID"],
   [/"(Create|Modify|Lock)Index":\d+/g, '"$1Index":0'],
   [/"(LastContact|LastContactMs|StableSince|LastIndex|CommitIndex|AppliedIndex)":("[^"]*"|\d+)/g, '"$1":0'],
@@ -122,13 +125,13 @@ describe("a request to any agent of a cluster", { timeout: 120_000 }, () => {
 
   before(async () => {
     cluster = await Cluster.form({ servers: 2, config: QUICK_GOSSIP });
-    folder = scratchFolder("any-agent");
+    folder = createTempDirectory("any-agent");
     const address = `${await freeLoopback()}.1`;
     client = new ServerProcess({ program: PROGRAM, name: "c1", address, folder: join(folder, "c1"), config: { ...QUICK_GOSSIP, server: false } });
     client.start([`-retry-join=${cluster.servers[0]?.address ?? ""}`, "-retry-interval=1s"]);
     const nodes = async () => ((await client.api.json("GET", "/v1/coordinate/nodes")) as readonly unknown[]).length;
-    await until("the client is known, with its place", async () => (await nodes()) === 3);
-    await until("all servers are healthy", async () => (await client.api.ask("GET", "/v1/operator/autopilot/health")).status === 200);
+    await until("the client has a network coordinate", async () => (await nodes()) === 3);
+    await until("all servers are healthy", async () => (await client.api.request("GET", "/v1/operator/autopilot/health")).status === 200);
     const leader = await cluster.leader();
     const [follower] = await cluster.followers();
     assert(follower !== undefined);
@@ -141,13 +144,13 @@ describe("a request to any agent of a cluster", { timeout: 120_000 }, () => {
   after(async () => {
     await client.kill();
     await cluster[Symbol.asyncDispose]();
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
-  async function answerOf(me: string, agent: ServerProcess, [, method, path, body]: (typeof REQUESTS)[number]): Promise<string> {
+  async function getNormalizedResponse(me: string, agent: ServerProcess, [, method, path, body]: (typeof REQUESTS)[number]): Promise<string> {
     const mine = (text: string): string => text.replaceAll("$me", me);
-    const answer = await agent.api.ask(method, `/v1/${mine(path)}`, body === undefined ? {} : { body: mine(body) });
-    const text = OWN.reduce((shown, [own, instead]) => shown.replace(own, instead), answer.body.toString("latin1"));
+    const answer = await agent.api.request(method, `/v1/${mine(path)}`, body === undefined ? {} : { body: mine(body) });
+    const text = VOLATILE_PATTERNS.reduce((shown, [own, instead]) => shown.replace(own, instead), answer.body.toString("latin1"));
     const shown = text.startsWith("[{")
       ? (JSON.parse(text) as readonly unknown[])
           .map((row) => JSON.stringify(row))
@@ -160,19 +163,19 @@ describe("a request to any agent of a cluster", { timeout: 120_000 }, () => {
 
   for (const request of REQUESTS) {
     const [status, method, path, body = ""] = request;
-    it(`is answered ${status} by each of them: ${method} ${path} ${body}`, async () => {
+    it(`returns ${status} on every agent: ${method} ${path} ${body}`, async () => {
       const answers: string[] = [];
-      for (const [me, agent] of agents) answers.push(await answerOf(me, agent, request));
+      for (const [me, agent] of agents) answers.push(await getNormalizedResponse(me, agent, request));
       assert.match(answers[0] ?? "", new RegExp(`^${status} `));
       assert.deepEqual(answers.slice(1), [answers[0], answers[0]]);
     });
   }
 
-  it("is tried here for each of the routes that servers answer", () => {
+  it("has a test case for every route that servers handle", () => {
     const tried = REQUESTS.map(([, method, path]) => `${method} /v1/${path.replace(/\?.*/, "")}`);
     const routes = ROUTES.filter(({ path }) => AREAS.test(path)).map(({ method, path }) => `${method} ${path}`);
     const untried = routes.filter(
-      (route) => !ELSEWHERE.test(route) && !tried.some((one) => one === route || one.startsWith(route.replace(/\*.*/, "*").slice(0, -1))),
+      (route) => !EXCLUDED_ROUTES.test(route) && !tried.some((one) => one === route || one.startsWith(route.replace(/\*.*/, "*").slice(0, -1))),
     );
     assert.deepEqual(untried, []);
   });

@@ -5,28 +5,30 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { Api } from "../../support/api.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
-interface Ended {
+interface ExitResult {
   readonly code: number | null;
   readonly out: string;
   readonly err: string;
 }
 
-/** A command line as a process of its own, whose output can be looked at while it runs. */
-class Run {
-  /** Those that may run still; what a failed test leaves behind would keep this process from ending. */
-  static readonly #living = new Set<Run>();
+/** A CLI subprocess whose output can be inspected while it runs. */
+class CliProcess {
+  /**
+   * Running subprocesses. One left behind by a failed test would keep this process from exiting.
+   */
+  static readonly #running = new Set<CliProcess>();
 
   static killAll(): void {
-    for (const run of Run.#living) run.signal("SIGKILL");
+    for (const run of CliProcess.#running) run.signal("SIGKILL");
   }
 
   out = "";
   err = "";
-  readonly ended: Promise<Ended>;
+  readonly ended: Promise<ExitResult>;
   readonly #child;
 
   constructor(program: string, argv: readonly string[], env: Readonly<Record<string, string>> = {}, input = "") {
@@ -37,12 +39,12 @@ class Run {
     this.#child.stderr.setEncoding("utf8").on("data", (text: string) => {
       this.err += text;
     });
-    this.#child.stdin.on("error", () => {}); // it need not read
+    this.#child.stdin.on("error", () => {}); // the child may not read stdin
     this.#child.stdin.end(input);
-    Run.#living.add(this);
+    CliProcess.#running.add(this);
     this.ended = new Promise((resolve) =>
       this.#child.on("close", (code) => {
-        Run.#living.delete(this);
+        CliProcess.#running.delete(this);
         resolve({ code, out: this.out, err: this.err });
       }),
     );
@@ -53,17 +55,17 @@ class Run {
   }
 }
 
-describe("an agent from the command line", { timeout: 400_000 }, () => {
+describe("the CLI against a dev agent", { timeout: 400_000 }, () => {
   let folder = "";
   let address = "";
   let agent: RunningProgram;
   let api: Api;
-  /** A script that ends when the test has made a file of this name. */
-  const untilThere = (name: string): string => `until [ -e ${join(folder, name)} ]; do sleep 0.05; done`;
-  const kvorum = (...argv: readonly string[]): Run => new Run(PROGRAM, argv, { CONSUL_HTTP_ADDR: `${address}:8500` });
+  /** Returns a shell script that waits until the named file exists. */
+  const waitForFileScript = (name: string): string => `until [ -e ${join(folder, name)} ]; do sleep 0.05; done`;
+  const kvorum = (...argv: readonly string[]): CliProcess => new CliProcess(PROGRAM, argv, { CONSUL_HTTP_ADDR: `${address}:8500` });
 
   before(async () => {
-    folder = scratchFolder("cli");
+    folder = createTempDirectory("cli");
     address = `${await freeLoopback()}.1`;
     agent = new RunningProgram({
       command: PROGRAM,
@@ -75,13 +77,13 @@ describe("an agent from the command line", { timeout: 400_000 }, () => {
   });
 
   after(async () => {
-    Run.killAll();
+    CliProcess.killAll();
     api.close();
     await agent.kill();
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
-  it("tells about itself before its log, in Consul's layout", async () => {
+  it("prints a startup banner in Consul's layout before the log", async () => {
     const text = await until("the agent runs", () => (agent.log().includes("agent running!") ? agent.log() : undefined));
     assert.match(
       text,
@@ -90,8 +92,8 @@ describe("an agent from the command line", { timeout: 400_000 }, () => {
     assert.ok(text.indexOf("Log data will now stream in") < text.indexOf("[INFO]"));
   });
 
-  it("holds a lock while a command runs, tells it so, and leaves nothing behind", async () => {
-    const first = kvorum("lock", "-verbose", "l/one", `echo held=$CONSUL_LOCK_HELD; read line < /dev/null; ${untilThere("one")}`);
+  it("holds a lock while the command runs, sets CONSUL_LOCK_HELD and cleans up", async () => {
+    const first = kvorum("lock", "-verbose", "l/one", `echo held=$CONSUL_LOCK_HELD; read line < /dev/null; ${waitForFileScript("one")}`);
     await until("the lock is held", () => first.out.includes("held=true"));
     const late = await kvorum("lock", "-timeout=300ms", "l/one", "echo never").ended;
     assert.deepEqual(late, { code: 1, out: "", err: "Shutdown triggered or timeout during lock acquisition\n" });
@@ -102,20 +104,21 @@ describe("an agent from the command line", { timeout: 400_000 }, () => {
       out,
       /^Setting up lock at path: l\/one\/\.lock\nAttempting lock acquisition\nStarting handler\nheld=true\nChild terminated, releasing lock\nCleanup succeeded\n$/,
     );
-    assert.equal((await api.ask("GET", "/v1/kv/l/?keys")).status, 404);
-    assert.equal((await api.ask("GET", "/v1/session/list")).body.toString().trim(), "[]");
+    assert.equal((await api.request("GET", "/v1/kv/l/?keys")).status, 404);
+    assert.equal((await api.request("GET", "/v1/session/list")).body.toString().trim(), "[]");
   });
 
-  it("gives a lock to one at a time, in the end to all who wait", async () => {
+  it("grants a lock to all waiters, one at a time", async () => {
     const file = join(folder, "order");
     const runs = Array.from({ length: 3 }, () => kvorum("lock", "l/turn", `echo in >> ${file}; sleep 0.2; echo out >> ${file}`));
     for (const run of runs) assert.equal((await run.ended).code, 0);
     assert.equal(readFileSync(file, "utf8"), "in\nout\n".repeat(3));
   });
 
-  it("lets only so many into a semaphore", async () => {
+  it("enforces the semaphore limit", async () => {
     const file = join(folder, "seats");
-    // The first to come in waits for a second one, so that two are there at once; a third, let in too early, would be seen.
+    // The first holder waits for a second, so that two overlap and a third admitted too early would
+    // be detected.
     const second = `until [ $(grep -c in ${file}) -ge 2 ]; do sleep 0.05; done`;
     const runs = Array.from({ length: 3 }, () => kvorum("lock", "-n=2", "l/seats", `echo in >> ${file}; ${second}; sleep 0.5; echo out >> ${file}`));
     for (const run of runs) assert.equal((await run.ended).code, 0);
@@ -126,46 +129,46 @@ describe("an agent from the command line", { timeout: 400_000 }, () => {
       most = Math.max(most, inside);
     }
     assert.equal(most, 2);
-    const conflict = kvorum("lock", "-n=2", "l/limit", untilThere("limit"));
-    await until("the semaphore is there", async () => (await api.ask("GET", "/v1/kv/l/limit/.lock")).status === 200);
+    const conflict = kvorum("lock", "-n=2", "l/limit", waitForFileScript("limit"));
+    await until("the semaphore exists", async () => (await api.request("GET", "/v1/kv/l/limit/.lock")).status === 200);
     assert.equal((await kvorum("lock", "-n=3", "l/limit", "true").ended).err, "Lock acquisition failed: semaphore limit conflict (lock: 2, local: 3)\n");
     writeFileSync(join(folder, "limit"), "");
     await conflict.ended;
   });
 
-  it("ends the command when the lock is lost", async () => {
+  it("terminates the command when the lock is lost", async () => {
     const run = kvorum("lock", "-verbose", "l/lost", "trap 'echo told; exit 7' TERM; echo ready; while :; do sleep 0.1; done");
     await until("the command runs", () => run.out.includes("ready"));
-    const [entry] = JSON.parse((await api.ask("GET", "/v1/kv/l/lost/.lock")).body.toString()) as readonly { readonly Session: string }[];
-    await api.ask("PUT", `/v1/session/destroy/${entry?.Session}`);
+    const [entry] = JSON.parse((await api.request("GET", "/v1/kv/l/lost/.lock")).body.toString()) as readonly { readonly Session: string }[];
+    await api.request("PUT", `/v1/session/destroy/${entry?.Session}`);
     const { out } = await run.ended;
     assert.match(out, /Lock lost, killing child\ntold\n/);
   });
 
-  it("gives the child's failure as exit code 2 when asked to", async () => {
+  it("exits with 2 when the child fails and -child-exit-code is set", async () => {
     assert.deepEqual(await kvorum("lock", "-child-exit-code", "l/f", "exit 3").ended, { code: 2, out: "", err: "Error running handler: exit status 3\n" });
     assert.equal((await kvorum("lock", "l/f", "exit 3").ended).code, 0);
     const missing = await kvorum("lock", "-shell=false", "-child-exit-code", "l/f", "no-such-program").ended;
     assert.deepEqual(missing, { code: 2, out: "", err: 'Error starting handler: exec: "no-such-program": executable file not found in $PATH\n' });
-    const piped = new Run(PROGRAM, ["lock", "-pass-stdin", "l/f", "cat"], { CONSUL_HTTP_ADDR: `${address}:8500` }, "typed");
+    const piped = new CliProcess(PROGRAM, ["lock", "-pass-stdin", "l/f", "cat"], { CONSUL_HTTP_ADDR: `${address}:8500` }, "typed");
     assert.equal((await piped.ended).out, "typed");
   });
 
-  it("runs a handler at each change of a key, with the state on its input", async () => {
-    await api.ask("PUT", "/v1/kv/w/k", { body: "one" });
+  it("runs a watch handler on every key change with the value on stdin", async () => {
+    await api.request("PUT", "/v1/kv/w/k", { body: "one" });
     const run = kvorum("watch", "-type=key", "-key=w/k", "cat; echo index=$CONSUL_INDEX");
     await until("the first run", () => run.out.includes("index="));
     assert.match(run.out, /^\{"Key":"w\/k","CreateIndex":\d+,"ModifyIndex":\d+,"LockIndex":0,"Flags":0,"Value":"b25l","Session":""\}\nindex=\d+\n$/);
-    await api.ask("PUT", "/v1/kv/w/k", { body: "two" });
+    await api.request("PUT", "/v1/kv/w/k", { body: "two" });
     await until("the second run", () => run.out.includes('"Value":"dHdv"'));
-    await api.ask("DELETE", "/v1/kv/w/k");
+    await api.request("DELETE", "/v1/kv/w/k");
     await until("the third run", () => run.out.includes("null\n"));
     run.signal("SIGINT");
     assert.equal((await run.ended).code, 0);
   });
 
   it("watches a prefix, and stops when a handler fails", async () => {
-    await api.ask("PUT", "/v1/kv/p/a", { body: "1" });
+    await api.request("PUT", "/v1/kv/p/a", { body: "1" });
     const { code, out, err } = await kvorum("watch", "-type=keyprefix", "-prefix=p/", "-shell=false", "sh", "-c", "cat; exit 3").ended;
     assert.match(out, /^\[\{"Key":"p\/a",/);
     assert.deepEqual({ code, err }, { code: 1, err: "Error executing handler: exit status 3\n" });
@@ -173,17 +176,17 @@ describe("an agent from the command line", { timeout: 400_000 }, () => {
 
   it("saves, inspects and restores a snapshot", async () => {
     const path = join(folder, "s.snap");
-    await api.ask("PUT", "/v1/kv/snap", { body: "before" });
+    await api.request("PUT", "/v1/kv/snap", { body: "before" });
     assert.match((await kvorum("snapshot", "save", path).ended).out, /^Saved and verified snapshot to index \d+\n$/);
-    await api.ask("PUT", "/v1/kv/snap", { body: "after" });
+    await api.request("PUT", "/v1/kv/snap", { body: "after" });
     assert.match((await kvorum("snapshot", "inspect", path).ended).out, /^ID {11}\d+-\d+-\d+\nSize {9}\d+\nIndex {8}\d+\nTerm {9}\d+\nVersion {6}1\n\n$/);
     assert.equal((await kvorum("snapshot", "restore", path).ended).out, "Restored snapshot\n");
     assert.equal((await kvorum("kv", "get", "snap").ended).out, "before\n");
   });
 
-  it("shows its log to whoever monitors", async () => {
+  it("streams the agent's log with monitor", async () => {
     const run = kvorum("monitor", "-log-level=debug");
-    await until("a line", async () => {
+    await until("a log line arrives", async () => {
       await kvorum("reload").ended;
       return run.out.includes("[");
     });
@@ -191,32 +194,32 @@ describe("an agent from the command line", { timeout: 400_000 }, () => {
     assert.equal((await run.ended).code, 0);
   });
 
-  it("ends with 0 on SIGTERM, and when told to leave", async () => {
+  it("exits with 0 on SIGTERM and on leave", async () => {
     const other = `${await freeLoopback()}.1`;
-    const start = (): Run => new Run(PROGRAM, ["agent", "-dev", `-bind=${other}`, `-client=${other}`, "-dns-port=-1", `-pid-file=${join(folder, "pid")}`]);
+    const start = (): CliProcess => new CliProcess(PROGRAM, ["agent", "-dev", `-bind=${other}`, `-client=${other}`, "-dns-port=-1", `-pid-file=${join(folder, "pid")}`]);
     const first = start();
-    await until("it runs", () => first.out.includes("agent running!"));
+    await until("the agent is running", () => first.out.includes("agent running!"));
     assert.ok(existsSync(join(folder, "pid")));
     first.signal("SIGTERM");
     assert.equal((await first.ended).code, 0);
     assert.ok(!existsSync(join(folder, "pid")));
     const second = start();
-    await until("it runs", () => second.out.includes("agent running!"));
-    const left = await new Run(PROGRAM, ["leave", `-http-addr=${other}:8500`]).ended;
+    await until("the agent is running", () => second.out.includes("agent running!"));
+    const left = await new CliProcess(PROGRAM, ["leave", `-http-addr=${other}:8500`]).ended;
     assert.deepEqual(left, { code: 0, out: "Graceful leave complete\n", err: "" });
     assert.equal((await second.ended).code, 0);
   });
 
-  it("says which address is taken", async () => {
-    const { code, err } = await new Run(PROGRAM, ["agent", "-dev", `-bind=${address}`, `-client=${address}`]).ended;
+  it("reports which address is already in use", async () => {
+    const { code, err } = await new CliProcess(PROGRAM, ["agent", "-dev", `-bind=${address}`, `-client=${address}`]).ended;
     assert.equal(code, 1);
     assert.match(err, new RegExp(`^==> Error starting agent: .*${address.replaceAll(".", "\\.")}`, "m"));
   });
 
-  it("suggests what to try when npm start runs it", async () => {
+  it("prints example commands when started by npm start", async () => {
     const other = `${await freeLoopback()}.1`;
-    const run = new Run(PROGRAM, ["agent", "-dev", `-bind=${other}`, `-client=${other}`], { npm_lifecycle_event: "start" });
-    await until("it suggests", () => run.out.includes(`curl 'http://${other}:8500/v1/kv/greeting?raw'`));
+    const run = new CliProcess(PROGRAM, ["agent", "-dev", `-bind=${other}`, `-client=${other}`], { npm_lifecycle_event: "start" });
+    await until("the examples are printed", () => run.out.includes(`curl 'http://${other}:8500/v1/kv/greeting?raw'`));
     run.signal("SIGTERM");
     await run.ended;
   });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { QUICK_GOSSIP, statuses } from "../../support/catalog.ts";
+import { QUICK_GOSSIP, getMemberStatuses } from "../../support/catalog.ts";
 import { Cluster } from "../../support/cluster.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -9,72 +9,72 @@ import { kvorum, type Outcome } from "../../unit/cli/support.ts";
 const [KEY, NEXT_KEY] = [1, 2].map((byte) => Buffer.alloc(32, byte).toString("base64"));
 const SETTINGS = { ...QUICK_GOSSIP, encrypt: KEY };
 
-/** A WAN pool exchanges whole lists once a minute, and one such exchange may go to somebody who knows no more. */
+/** The WAN pool runs push/pull once a minute, and one round may pick a peer with no newer state. */
 const PUSH_PULL_MS = 130_000;
 
 describe("two datacenters", { timeout: 400_000 }, () => {
   let near: Cluster;
   let far: Cluster;
-  let asked: ServerProcess;
+  let localServer: ServerProcess;
 
   before(async () => {
     near = await Cluster.form({ servers: 2, config: { ...SETTINGS, translate_wan_addrs: true } });
     far = await Cluster.form({ servers: 3, prefix: "f", config: { ...SETTINGS, datacenter: "far" } });
     const [first] = near.servers;
     assert(first !== undefined);
-    asked = first;
+    localServer = first;
   });
   after(async () => {
     await near[Symbol.asyncDispose]();
     await far[Symbol.asyncDispose]();
   });
 
-  it("do not know each other at first", async () => {
-    const answer = await asked.api.ask("GET", "/v1/kv/formed?dc=far");
+  it("cannot reach each other before a WAN join", async () => {
+    const answer = await localServer.api.request("GET", "/v1/kv/formed?dc=far");
     assert.equal(answer.status, 500);
     assert.equal(answer.body.toString(), "No path to datacenter");
-    assert.deepEqual(await asked.api.json("GET", "/v1/catalog/datacenters"), ["dc1"]);
+    assert.deepEqual(await localServer.api.json("GET", "/v1/catalog/datacenters"), ["dc1"]);
   });
 
-  it("are one WAN pool after one server has joined one other", async () => {
-    const [there] = far.servers;
-    assert.equal((await asked.api.ask("PUT", `/v1/agent/join/${there?.address ?? ""}?wan=1`)).status, 200);
-    // Whom the news misses, as happens to one now and then, learns them when whole lists are exchanged.
+  it("form one WAN pool after a single join", async () => {
+    const [remoteServer] = far.servers;
+    assert.equal((await localServer.api.request("PUT", `/v1/agent/join/${remoteServer?.address ?? ""}?wan=1`)).status, 200);
+    // A server that misses the gossip message catches up at the next push/pull.
     for (const server of [...near.servers, ...far.servers])
-      await until(`${server.name} sees all`, async () => (await statuses(server, "?wan=1")).size === 5, PUSH_PULL_MS);
-    assert.deepEqual([...(await statuses(asked, "?wan=1")).keys()].sort(), ["f1.far", "f2.far", "f3.far", "s1.dc1", "s2.dc1"]);
+      await until(`${server.name} sees all WAN members`, async () => (await getMemberStatuses(server, "?wan=1")).size === 5, PUSH_PULL_MS);
+    assert.deepEqual([...(await getMemberStatuses(localServer, "?wan=1")).keys()].sort(), ["f1.far", "f2.far", "f3.far", "s1.dc1", "s2.dc1"]);
     for (const [server, names] of [
-      [asked, ["dc1", "far"]],
-      [there, ["far", "dc1"]],
+      [localServer, ["dc1", "far"]],
+      [remoteServer, ["far", "dc1"]],
     ] as const)
-      await until("it lists both, its own first", async () => String(await server?.api.json("GET", "/v1/catalog/datacenters")) === names.join());
+      await until("the server lists both datacenters, its own first", async () => String(await server?.api.json("GET", "/v1/catalog/datacenters")) === names.join());
   });
 
-  it("answer each other's writes, reads, sessions and blocking queries, by any server", async () => {
+  it("forward writes, reads and blocking queries to each other through any server", async () => {
     for (const server of near.servers) {
       assert.equal(await server.api.put("far/key", server.name, "?dc=far"), true);
       assert.equal(await server.api.get("far/key", "dc=far"), server.name);
       assert.equal(await server.api.get("far/key"), undefined);
     }
     assert.equal(await far.servers[0]?.api.get("far/key"), near.servers.at(-1)?.name);
-    const nodes = (await asked.api.json("GET", "/v1/catalog/nodes?dc=far")) as readonly { readonly Node: string }[];
+    const nodes = (await localServer.api.json("GET", "/v1/catalog/nodes?dc=far")) as readonly { readonly Node: string }[];
     assert.deepEqual(nodes.map(({ Node }) => Node).sort(), ["f1", "f2", "f3"]);
-    const before = await asked.api.askLeader("GET", "/v1/kv/far/key?dc=far");
-    const waiting = asked.api.ask("GET", `/v1/kv/far/key?raw&dc=far&index=${String(before.headers["x-consul-index"])}&wait=10m`, { timeoutMs: 60_000 });
+    const before = await localServer.api.requestWithRetry("GET", "/v1/kv/far/key?dc=far");
+    const waiting = localServer.api.request("GET", `/v1/kv/far/key?raw&dc=far&index=${String(before.headers["x-consul-index"])}&wait=10m`, { timeoutMs: 60_000 });
     await far.servers[1]?.api.put("far/key", "woken");
     assert.equal((await waiting).body.toString(), "woken");
-    assert.equal((await asked.api.ask("GET", "/v1/snapshot?dc=far")).status, 200);
+    assert.equal((await localServer.api.request("GET", "/v1/snapshot?dc=far")).status, 200);
   });
 
-  it("give what is over there by its WAN addresses where translate_wan_addrs is on", async () => {
-    const [there] = far.servers;
+  it("return WAN addresses for remote services when translate_wan_addrs is set", async () => {
+    const [remoteServer] = far.servers;
     const TaggedAddresses = { lan: "10.0.0.1", wan: "198.18.0.1" };
     const Service = { Service: "shop", Address: "10.0.0.2", Port: 80, TaggedAddresses: { wan: { Address: "198.18.0.2", Port: 8080 } } };
-    await there?.api.ask("PUT", "/v1/catalog/register", { body: JSON.stringify({ Node: "n", Address: "10.0.0.1", TaggedAddresses, Service }) });
-    await there?.api.ask("POST", "/v1/query", { body: JSON.stringify({ Name: "shop", Service: { Service: "shop" } }) });
+    await remoteServer?.api.request("PUT", "/v1/catalog/register", { body: JSON.stringify({ Node: "n", Address: "10.0.0.1", TaggedAddresses, Service }) });
+    await remoteServer?.api.request("POST", "/v1/query", { body: JSON.stringify({ Name: "shop", Service: { Service: "shop" } }) });
     for (const [server, expected] of [
-      [asked, "198.18.0.1 198.18.0.2 8080"],
-      [there, "10.0.0.1 10.0.0.2 80"],
+      [localServer, "198.18.0.1 198.18.0.2 8080"],
+      [remoteServer, "10.0.0.1 10.0.0.2 80"],
     ] as const) {
       type Found = { readonly Node: { readonly Address: string }; readonly Service: { readonly Address: string; readonly Port: number } };
       const shown = (found: Found | undefined): string => `${found?.Node.Address} ${found?.Service.Address} ${found?.Service.Port}`;
@@ -84,8 +84,8 @@ describe("two datacenters", { timeout: 400_000 }, () => {
     }
   });
 
-  it("change the key of all three pools at once while they run, and count who holds it", async () => {
-    const keyring = (...args: readonly string[]): Promise<Outcome> => kvorum(["keyring", `-http-addr=http://${asked.address}:8500`, ...args]);
+  it("rotate the gossip key of all three pools online and report key counts", async () => {
+    const keyring = (...args: readonly string[]): Promise<Outcome> => kvorum(["keyring", `-http-addr=http://${localServer.address}:8500`, ...args]);
     const held = (list: string): readonly string[] =>
       [...list.matchAll(/^(WAN|\S+ \(LAN\)):|^ {2}(\S+) \[(\d+\/\d+)\]/gm)].map(([, pool, key, count]) => pool ?? `${key} ${count}`);
     const pools = (...keys: readonly (string | undefined)[]): readonly string[] =>
@@ -95,7 +95,7 @@ describe("two datacenters", { timeout: 400_000 }, () => {
         assert.deepEqual(held((await keyring(...args)).out), keys);
         return true;
       });
-    // a query that misses somebody is asked again
+    // Retry, because a keyring query can miss a member.
     const change = (...args: readonly string[]): Promise<true> => until(args.join(" "), async () => (await keyring(...args)).code === 0);
     await shows(pools(KEY), "-list");
     await change(`-install=${NEXT_KEY}`, "-relay-factor=2");
@@ -107,19 +107,19 @@ describe("two datacenters", { timeout: 400_000 }, () => {
     await shows(pools(NEXT_KEY).slice(2, 4), "-list", "-local-only");
   });
 
-  it("know how far apart their servers are", async () => {
-    const rtt = (...args: readonly string[]): Promise<Outcome> => kvorum(["rtt", `-http-addr=http://${asked.address}:8500`, ...args]);
-    await until("there are coordinates of both", async () =>
+  it("estimate the round-trip time between their servers", async () => {
+    const rtt = (...args: readonly string[]): Promise<Outcome> => kvorum(["rtt", `-http-addr=http://${localServer.address}:8500`, ...args]);
+    await until("both servers have coordinates", async () =>
       /^Estimated f1\.far <-> s1\.dc1 rtt: \d+\.\d{3} ms \(using WAN coordinates\)/.test((await rtt("-wan", "f1.far", "s1.dc1")).out),
     );
-    await until("the agent's own is the other one", async () => /^Estimated f2\.far <-> s1\.dc1 rtt/.test((await rtt("-wan", "f2.far")).out));
+    await until("rtt defaults to the local agent as the second node", async () => /^Estimated f2\.far <-> s1\.dc1 rtt/.test((await rtt("-wan", "f2.far")).out));
     assert.equal((await rtt("-wan", "f1")).code, 1);
   });
 
-  it("are still answered when a server there is killed", async () => {
+  it("keep forwarding requests after the remote leader is killed", async () => {
     const victim = await far.leader();
     await victim.kill();
-    await until("it answers", () => asked.api.put("far/key", "after", "?dc=far"));
-    assert.equal(await asked.api.get("far/key", "dc=far"), "after");
+    await until("a remote write succeeds", () => localServer.api.put("far/key", "after", "?dc=far"));
+    assert.equal(await localServer.api.get("far/key", "dc=far"), "after");
   });
 });

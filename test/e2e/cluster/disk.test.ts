@@ -5,17 +5,17 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { Cluster } from "../../support/cluster.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
-import { familyOf, PROGRAM } from "../../support/programs.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { getProgramFamily, PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
-import { content, Writers } from "./writers.ts";
+import { readAllKeys, Writers } from "./writers.ts";
 
-const isOurs = familyOf(PROGRAM) === "kvorum";
+const isKvorum = getProgramFamily(PROGRAM) === "kvorum";
 
 describe("a full disk", { timeout: 400_000 }, () => {
-  it("makes a server refuse writes, not lose any that it acknowledged, and serve again when there is room", async (t) => {
-    using disk = smallDisk(48);
+  it("rejects writes, keeps acknowledged ones and recovers once space is freed", async (t) => {
+    using disk = mountSmallDisk(48);
     if (disk === undefined) return cannotRun(t, "root, for a small file system (disk full)");
     await using cluster = await Cluster.form({ servers: 1, folder: join(disk.path, "c") });
     const server = await cluster.leader();
@@ -23,29 +23,29 @@ describe("a full disk", { timeout: 400_000 }, () => {
     await write(server, acked, 200);
     const ballast = join(disk.path, "ballast");
     fill(ballast);
-    const failed = await untilRefused(server, acked);
-    assert(failed, "a write is refused when the disk is full");
+    const failed = await writeUntilRejected(server, acked);
+    assert(failed, "a write is rejected when the disk is full");
     rmSync(ballast);
     await until(
-      "it writes again",
+      "writes succeed again",
       async () => {
-        if (!server.running) server.start(); // stopping with a clear word is as good as refusing
-        return (await server.api.ask("PUT", "/v1/kv/room", { body: "again" })).status === 200;
+        if (!server.running) server.start(); // exiting with a clear error is also acceptable
+        return (await server.api.request("PUT", "/v1/kv/room", { body: "again" })).status === 200;
       },
       90_000,
       250,
     );
-    await mustHold(server, acked);
+    await assertWritesPresent(server, acked);
     await server.kill();
     server.start();
     await cluster.leader();
-    await mustHold(server, acked);
+    await assertWritesPresent(server, acked);
   });
 
-  it("of one server of three does not keep the others from working", async (t) => {
-    using disk = smallDisk(96);
+  it("does not affect the cluster when only one of three servers runs out of space", async (t) => {
+    using disk = mountSmallDisk(96);
     if (disk === undefined) return cannotRun(t, "root, for a small file system (disk full)");
-    await using cluster = await Cluster.form({ servers: 3, folder: join(disk.path, "c"), disks: [undefined, scratchFolder("a"), scratchFolder("b")] });
+    await using cluster = await Cluster.form({ servers: 3, folder: join(disk.path, "c"), disks: [undefined, createTempDirectory("a"), createTempDirectory("b")] });
     await using writers = new Writers(cluster, 4);
     await writers.progress(100);
     const ballast = join(disk.path, "ballast");
@@ -53,10 +53,11 @@ describe("a full disk", { timeout: 400_000 }, () => {
     await writers.progress(500);
     rmSync(ballast);
     await until(
-      "all vote again",
+      "all servers are voters again",
       async () => {
-        for (const server of cluster.servers) if (!server.running) server.start(); // it may stop with a clear word at any moment
-        await cluster.allVote(2_000);
+        // it may exit with an error at any time
+        for (const server of cluster.servers) if (!server.running) server.start();
+        await cluster.waitForVoters(2_000);
         return true;
       },
       90_000,
@@ -67,46 +68,47 @@ describe("a full disk", { timeout: 400_000 }, () => {
 });
 
 describe("a damaged data directory", { timeout: 400_000 }, () => {
-  it("with half a record at its tail is repaired, and nothing acknowledged is lost", async (t) => {
-    if (!isOurs) return t.diagnostic("the files of others are not ours to damage");
+  it("is repaired without losing acknowledged writes when the last record is torn", async (t) => {
+    if (!isKvorum) return t.diagnostic("skipped: only applies to Kvorum's data files");
     await using cluster = await Cluster.form({ servers: 1 });
     const server = await cluster.leader();
     const acked = new Map<string, string>();
     await write(server, acked, 300);
     await server.kill();
-    const log = newestLog(server);
-    appendFileSync(log, readFileSync(log).subarray(-40, -3)); // what a power cut leaves of a write that was under way
+    const log = findNewestLog(server);
+    // simulates a write torn by a power failure
+    appendFileSync(log, readFileSync(log).subarray(-40, -3));
     server.start();
     await cluster.leader();
-    await mustHold(server, acked);
+    await assertWritesPresent(server, acked);
   });
 
-  it("cut short by bytes that were synced is refused, with the file's name and what to do", async (t) => {
-    if (!isOurs) return t.diagnostic("the files of others are not ours to damage");
+  it("fails startup with the file name and a remedy when synced data is truncated", async (t) => {
+    if (!isKvorum) return t.diagnostic("skipped: only applies to Kvorum's data files");
     await using cluster = await Cluster.form({ servers: 1 });
     const server = await cluster.leader();
     await write(server, new Map(), 300);
     await server.kill();
-    const log = newestLog(server);
+    const log = findNewestLog(server);
     truncateSync(log, statSync(log).size - 2_000);
-    await refuses(server);
+    await assertStartFails(server);
   });
 
-  it("with damage in its middle is refused, with the file's name and what to do", async (t) => {
-    if (!isOurs) return t.diagnostic("the files of others are not ours to damage");
+  it("fails startup with the file name and a remedy when the log is corrupt in the middle", async (t) => {
+    if (!isKvorum) return t.diagnostic("skipped: only applies to Kvorum's data files");
     await using cluster = await Cluster.form({ servers: 1 });
     const server = await cluster.leader();
     await write(server, new Map(), 300);
     await server.kill();
-    const log = newestLog(server);
+    const log = findNewestLog(server);
     const bytes = readFileSync(log);
     const at = bytes.length >> 1;
     writeFileSync(log, Buffer.concat([bytes.subarray(0, at), Buffer.from([(bytes[at] ?? 0) ^ 0x40]), bytes.subarray(at + 1)]));
-    await refuses(server);
+    await assertStartFails(server);
   });
 
-  it("of one server of three: moved away, it joins again and holds everything", async (t) => {
-    if (!isOurs) return t.diagnostic("the files of others are not ours to damage");
+  it("can be deleted on one of three servers, which then rejoins and catches up", async (t) => {
+    if (!isKvorum) return t.diagnostic("skipped: only applies to Kvorum's data files");
     await using cluster = await Cluster.form({ servers: 3 });
     await using writers = new Writers(cluster, 4);
     await writers.progress(200);
@@ -114,22 +116,22 @@ describe("a damaged data directory", { timeout: 400_000 }, () => {
     assert(follower !== undefined);
     await follower.kill();
     const id = readFileSync(join(follower.dataFolder, "node-id"), "utf8").trim();
-    const log = newestLog(follower);
+    const log = findNewestLog(follower);
     truncateSync(log, statSync(log).size >> 1);
-    await refuses(follower);
+    await assertStartFails(follower);
     rmSync(follower.dataFolder, { recursive: true });
     const leader = await cluster.leader();
-    assert.equal((await leader.api.ask("DELETE", `/v1/operator/raft/peer?id=${id}`)).status, 200);
+    assert.equal((await leader.api.request("DELETE", `/v1/operator/raft/peer?id=${id}`)).status, 200);
     follower.start();
-    await follower.answers();
+    await follower.waitForHttp();
     await cluster.add(follower);
-    await cluster.allVote();
+    await cluster.waitForVoters();
     await writers.stop();
     await writers.check();
   });
 });
 
-/** Writes keys one after another and notes those that were acknowledged. */
+/** Writes keys sequentially and records the acknowledged ones. */
 async function write(server: ServerProcess, acked: Map<string, string>, count: number): Promise<void> {
   for (let n = 0; n < count; n++) {
     const key = `held/${acked.size}`;
@@ -138,39 +140,39 @@ async function write(server: ServerProcess, acked: Map<string, string>, count: n
   }
 }
 
-async function untilRefused(server: ServerProcess, acked: Map<string, string>): Promise<boolean> {
+async function writeUntilRejected(server: ServerProcess, acked: Map<string, string>): Promise<boolean> {
   for (let n = 0; n < 3_000; n++) {
     const key = `full/${n}`;
     const value = "z".repeat(5_000);
-    const answer = await server.api.ask("PUT", `/v1/kv/${key}`, { body: value, timeoutMs: 20_000 }).catch(() => undefined);
+    const answer = await server.api.request("PUT", `/v1/kv/${key}`, { body: value, timeoutMs: 20_000 }).catch(() => undefined);
     if (answer?.status !== 200) return true;
     acked.set(key, value);
   }
   return false;
 }
 
-async function mustHold(server: ServerProcess, acked: ReadonlyMap<string, string>): Promise<void> {
-  const held = await content(server, "consistent");
+async function assertWritesPresent(server: ServerProcess, acked: ReadonlyMap<string, string>): Promise<void> {
+  const held = await readAllKeys(server, "consistent");
   assert.deepEqual(
     [...acked].filter(([key, value]) => held.get(key) !== value).map(([key]) => key),
     [],
-    "acknowledged writes that are lost",
+    "acknowledged writes were lost",
   );
 }
 
-/** It must not start, and say which file it is about and what can be done. */
-async function refuses(server: ServerProcess): Promise<void> {
+/** Asserts that the server fails to start and logs the affected file and a remedy. */
+async function assertStartFails(server: ServerProcess): Promise<void> {
   server.start();
-  await until("it ends by itself", () => !server.running);
+  await until("the server exits", () => !server.running);
   const { code } = await server.process.exited;
   const log = server.logTail();
-  assert(code !== null && code !== 0, `it ends with an error, not with ${code}\n${log}`);
+  assert(code !== null && code !== 0, `expected a non-zero exit code, got ${code}\n${log}`);
   assert.match(log, /Cannot use ".*raft.*"/);
   assert.match(log, /backup|join again/);
 }
 
-/** The write-ahead log in which the newest entries are. */
-function newestLog(server: ServerProcess): string {
+/** Returns the path of the newest write-ahead log file. */
+function findNewestLog(server: ServerProcess): string {
   const folder = join(server.dataFolder, "raft", "log");
   const logs = readdirSync(folder).filter((name) => name.endsWith(".log"));
   const [newest] = logs.sort((a, b) => (a < b ? 1 : -1));
@@ -178,13 +180,13 @@ function newestLog(server: ServerProcess): string {
   return join(folder, newest);
 }
 
-/** A file system of so many megabytes; `undefined` where this process may not make one. */
-function smallDisk(megabytes: number): ({ readonly path: string } & Disposable) | undefined {
-  const path = scratchFolder("disk");
+/** Mounts a tmpfs of the given size. Returns `undefined` if this process may not mount. */
+function mountSmallDisk(megabytes: number): ({ readonly path: string } & Disposable) | undefined {
+  const path = createTempDirectory("disk");
   if (spawnSync("mount", ["-t", "tmpfs", "-o", `size=${megabytes}m`, "kvorum-test", path]).status !== 0) return undefined;
   const end = (): void => {
     spawnSync("umount", ["--lazy", path]);
-    removeFolder(path);
+    removeDirectory(path);
   };
   process.once("exit", end);
   return {
@@ -192,12 +194,12 @@ function smallDisk(megabytes: number): ({ readonly path: string } & Disposable) 
     [Symbol.dispose]: () => {
       process.off("exit", end);
       execFileSync("umount", ["--lazy", path]);
-      removeFolder(path);
+      removeDirectory(path);
     },
   };
 }
 
-/** Takes all the room there is. */
+/** Fills the file system completely. */
 function fill(path: string): void {
   const file = openSync(path, "w");
   const block = Buffer.alloc(64 * 1024, 1);
@@ -206,7 +208,7 @@ function fill(path: string): void {
       try {
         for (;;) if (writeSync(file, block, 0, size) < size) break;
       } catch {
-        // no room for a block of this size: a smaller one may still go in
+        // No space for this block size; a smaller block may still fit.
       }
     }
     fsyncSync(file);

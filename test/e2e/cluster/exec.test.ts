@@ -5,14 +5,14 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
-import { PROGRAM, peer } from "../../support/programs.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { PROGRAM, findPeerProgram } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
-const consul = peer("usr/bin/consul");
-const MISSING = "consul 1.8.7, whose agents and command line run exec with ours (scripts/peers)";
+const consul = findPeerProgram("usr/bin/consul");
+const MISSING = "consul 1.8.7, to test exec interoperability (scripts/peers)";
 
-/** Arguments, what standard input brings, the code that exec ends with, and what it prints of the node. */
+/** Test cases: arguments, stdin, expected exit code and expected output lines. */
 const JOBS: readonly (readonly [argv: readonly string[], input: string, code: number, printed: readonly string[]])[] = [
   [["echo", "$((40 + 2))"], "", 0, ["    n1: 42", "==> n1: finished with exit code 0", "1 / 1 node(s) completed / acknowledged"]],
   [["-"], "#!/bin/sh\necho from script\nexit 4\n", 2, ["    n1: from script", "==> n1: finished with exit code 4"]],
@@ -25,7 +25,7 @@ describe("exec", { timeout: 400_000 }, () => {
   const agents: { readonly name: string; readonly address: string; readonly program: RunningProgram }[] = [];
 
   before(async () => {
-    folder = scratchFolder("exec");
+    folder = createTempDirectory("exec");
     writeFileSync(join(folder, "config.json"), JSON.stringify({ disable_remote_exec: false, disable_update_check: true, ports: { dns: -1 } }));
     for (const [name, command] of Object.entries({ ours: PROGRAM, consul })) {
       if (command === undefined) continue;
@@ -35,12 +35,12 @@ describe("exec", { timeout: 400_000 }, () => {
     }
     for (const { name, address } of agents) {
       const leader = async (): Promise<boolean> => ((await (await fetch(`http://${address}:8500/v1/status/leader`)).json()) as string) !== "";
-      await until(`${name} leads`, leader);
+      await until(`${name} is the leader`, leader);
     }
   });
   after(async () => {
     for (const { program } of agents) await program.kill();
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
   for (const [agent, program] of [
@@ -48,20 +48,20 @@ describe("exec", { timeout: 400_000 }, () => {
     ["ours", consul],
     ["consul", PROGRAM],
   ] as const) {
-    it(`from the command line of ${program === PROGRAM ? "ours" : "consul"} runs on an agent of ${agent}`, async (t) => {
-      const asked = agents.find(({ name }) => name === agent);
-      if (program === undefined || asked === undefined) return cannotRun(t, MISSING);
+    it(`runs from the ${program === PROGRAM ? "Kvorum" : "Consul"} CLI on a ${agent === "ours" ? "Kvorum" : "Consul"} agent`, async (t) => {
+      const target = agents.find(({ name }) => name === agent);
+      if (program === undefined || target === undefined) return cannotRun(t, MISSING);
       const ran = JOBS.map(async ([argv, input, code, printed]) => {
-        // whoever is too slow for the asker's patience is asked again
-        await until(`exec ${argv.join(" ")} is answered`, async () => {
-          const said = await run(program, ["exec", "-wait=1500ms", ...argv], { address: asked.address, input });
-          for (const line of printed) assert.ok(said.out.split("\n").includes(line), `no "${line}" in\n${said.out}`);
-          assert.equal(said.code, code);
+        // Retry if the agent responds after the -wait timeout.
+        await until(`exec ${argv.join(" ")} completes`, async () => {
+          const result = await run(program, ["exec", "-wait=1500ms", ...argv], { address: target.address, input });
+          for (const line of printed) assert.ok(result.out.split("\n").includes(line), `no "${line}" in\n${result.out}`);
+          assert.equal(result.code, code);
           return true;
         });
       });
       await Promise.all(ran);
-      await until("nothing is left behind", async () => (await fetch(`http://${asked.address}:8500/v1/kv/_rexec?keys`)).status === 404);
+      await until("the job's keys are deleted", async () => (await fetch(`http://${target.address}:8500/v1/kv/_rexec?keys`)).status === 404);
     });
   }
 });

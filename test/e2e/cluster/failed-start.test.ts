@@ -8,7 +8,7 @@ import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { Machine, readTree } from "../../support/machine.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 
 interface Failure {
@@ -50,7 +50,7 @@ const FAILURES: Readonly<Record<string, Failure>> = {
 const NOBODY = 65_534;
 
 describe("an encrypted server that fails to start", { timeout: 340_000 }, () => {
-  const directory = scratchFolder("failed-start");
+  const directory = createTempDirectory("failed-start");
   const original = join(directory, "original");
   const keyFile = join(directory, "key");
   const baseSettings = { engine: "none", server: true, bootstrap: true, data_key_file: keyFile, raft_snapshot_threshold: 10, raft_trailing_logs: 1 };
@@ -92,7 +92,7 @@ describe("an encrypted server that fails to start", { timeout: 340_000 }, () => 
 
   after(async () => {
     await server.kill();
-    removeFolder(directory);
+    removeDirectory(directory);
   });
 
   for (const [name, failure] of Object.entries(FAILURES)) {

@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 import { createInterface } from "node:readline";
 import { after, before, describe, it } from "node:test";
 import { Traffic, type TrafficOptions } from "../../../src/agent/network/proxy/index.ts";
-import { realPlatform } from "../../../src/lib/platform/index.ts";
+import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { TaskRow, TrafficChanges, TrafficService } from "../../../src/model/index.ts";
 import { inNamespace, shell, withShortInterval } from "../../support/in-namespace.ts";
@@ -70,7 +70,7 @@ inNamespace("the rules for published ports repair themselves", { file: import.me
     async function startAgent(firewall: Partial<TrafficOptions["firewall"]> = {}): Promise<Traffic> {
       await scope[Symbol.asyncDispose]();
       scope = new Scope();
-      const real = realPlatform(scope, { log: { level: "info", write: (line) => log.push(line) } });
+      const real = createRealPlatform(scope, { log: { level: "info", write: (line) => log.push(line) } });
       const options = { ...real, clock: withShortInterval(real.clock), logger: real.log.logger, file: "/run/traffic", hosts: ["0.0.0.0"] };
       const traffic = scope.use(new Traffic({ ...options, firewall: { path: "kernel", allowedCidrs: [], ...firewall } }));
       let responses = 0;

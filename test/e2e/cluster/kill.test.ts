@@ -12,13 +12,13 @@ describe("kill -9 under load", { timeout: 400_000 }, () => {
       await victim.kill();
       await writers.progress(100);
       victim.start();
-      await cluster.allVote();
+      await cluster.waitForVoters();
     }
     await writers.stop();
     await writers.check();
   });
 
-  it("loses no acknowledged write when the leader is killed again and again", async () => {
+  it("loses no acknowledged write when the leader is killed repeatedly", async () => {
     await using cluster = await Cluster.form({ servers: 3 });
     await using writers = new Writers(cluster, 8);
     for (let round = 0; round < 4; round++) {
@@ -27,13 +27,13 @@ describe("kill -9 under load", { timeout: 400_000 }, () => {
       await leader.kill();
       await writers.progress(20);
       leader.start();
-      await cluster.allVote();
+      await cluster.waitForVoters();
     }
     await writers.stop();
     await writers.check();
   });
 
-  it("loses no acknowledged write when all are killed at once and started again", async () => {
+  it("loses no acknowledged write when all servers are killed together and restarted", async () => {
     await using cluster = await Cluster.form({ servers: 3 });
     for (let round = 0; round < 2; round++) {
       await using writers = new Writers(cluster, 8);
@@ -41,10 +41,10 @@ describe("kill -9 under load", { timeout: 400_000 }, () => {
       await Promise.all(cluster.servers.map((server) => server.kill()));
       await writers.stop();
       for (const server of cluster.servers) server.start();
-      await cluster.allVote();
+      await cluster.waitForVoters();
       await writers.check();
       const leader = await cluster.leader();
-      assert.equal((await leader.api.askLeader("DELETE", "/v1/kv/?recurse")).status, 200);
+      assert.equal((await leader.api.requestWithRetry("DELETE", "/v1/kv/?recurse")).status, 200);
     }
   });
 });

@@ -5,7 +5,7 @@
 import { describe, it } from "node:test";
 import { SimRandom } from "../../sim/engine/random.ts";
 import { freeLoopback } from "../../support/addresses.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { Operator, usesKeyFile } from "./lockout/operator.ts";
 
@@ -104,7 +104,7 @@ describe("random administration of a secure cluster", () => {
   it(`never locks the operator out, loses a write or exposes a secret (seed ${SEED})`, async (t) => {
     t.diagnostic(`seed ${SEED}`);
     const network = await freeLoopback();
-    const directory = scratchFolder("lockout");
+    const directory = createTempDirectory("lockout");
     const operator = new Operator(directory, [`${network}.1`, `${network}.2`, `${network}.3`]);
     const history: string[] = [];
     try {
@@ -115,7 +115,7 @@ describe("random administration of a secure cluster", () => {
       throw new Error(`${logs.join("\n")}\n${replay} failed after: ${history.join(", ")}`, { cause: error });
     } finally {
       await operator.killAll();
-      removeFolder(directory);
+      removeDirectory(directory);
     }
   });
 });

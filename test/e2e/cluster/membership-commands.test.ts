@@ -7,11 +7,11 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { findUnlockKey, Machine } from "../../support/machine.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 
 describe("commands that change an agent's membership", { timeout: 340_000 }, () => {
-  const directory = scratchFolder("membership");
+  const directory = createTempDirectory("membership");
   let [h1, h2, h3] = [] as unknown as [Machine, Machine, Machine];
   let unlockKey = "";
 
@@ -27,7 +27,7 @@ describe("commands that change an agent's membership", { timeout: 340_000 }, () 
 
   after(async () => {
     await Promise.all([h1, h2, h3].map((machine) => machine.kill()));
-    removeFolder(directory);
+    removeDirectory(directory);
   });
 
   async function withServerPortOccupied(machine: Machine, run: () => Promise<void>): Promise<void> {

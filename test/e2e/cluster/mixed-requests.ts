@@ -10,7 +10,7 @@ const MISSING_ID = "00000000-0000-4000-8000-00000000dead";
 export async function checkRequests(api: Api, node: string): Promise<void> {
   const send = async (method: string, path: string, body?: unknown, status = 200): Promise<string> => {
     const options = body === undefined ? {} : { body: JSON.stringify(body) };
-    const response = await api.askLeader(method, `/v1/${path}`, { ...options, timeoutMs: 60_000 });
+    const response = await api.requestWithRetry(method, `/v1/${path}`, { ...options, timeoutMs: 60_000 });
     assert.equal(response.status, status, `${method} ${path} on ${node}: ${response.body.toString()}`);
     return response.body.toString();
   };

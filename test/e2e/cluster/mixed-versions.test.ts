@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { Cluster, voters } from "../../support/cluster.ts";
+import { Cluster, getVoterIds } from "../../support/cluster.ts";
 import { OLD_BUILDS, type OldBuild, oldProgram } from "../../support/old-builds.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
@@ -73,7 +73,7 @@ class Scenario {
   async restart(server: ServerProcess, program: string): Promise<void> {
     await server.stop();
     this.start(server, program);
-    await server.answers();
+    await server.waitForHttp();
     await waitUntilHealthy(this.cluster);
   }
 
@@ -86,13 +86,13 @@ class Scenario {
       const name = `${node}-${round}`;
       await until(`${node} writes`, () => api.put(name, "value"));
       assert.equal(await api.get(name), "value");
-      await api.ask("PUT", "/v1/agent/service/register", { body: JSON.stringify({ Name: name }) });
+      await api.request("PUT", "/v1/agent/service/register", { body: JSON.stringify({ Name: name }) });
       await until(`${name} is in the catalog`, () => isInCatalog(name));
       await checkRequests(api, node);
       const session = await until("a session", async () => (await api.json("PUT", "/v1/session/create")) as { readonly ID: string });
       assert(await api.put(name, "locked", `?acquire=${session.ID}`));
       await leader.api.json("PUT", "/v1/catalog/deregister", { body: JSON.stringify({ Node: node, ServiceID: name }) });
-      await until(`${node} drops the service`, async () => (await api.ask("GET", `/v1/agent/service/${name}`)).status === 404);
+      await until(`${node} drops the service`, async () => (await api.request("GET", `/v1/agent/service/${name}`)).status === 404);
     };
     await Promise.all(this.clients.map(check));
   }
@@ -165,12 +165,12 @@ async function checkOldServerIsRejected(scenario: Scenario): Promise<void> {
   const late = scenario.createAgent("late", 13, scenario.old, true);
   try {
     scenario.start(late, scenario.old);
-    await late.answers();
+    await late.waitForHttp();
     const leader = await scenario.cluster.leader();
-    const { body } = await leader.api.ask("PUT", `/v1/operator/kvorum/server?address=${late.serverAddress}`);
+    const { body } = await leader.api.request("PUT", `/v1/operator/kvorum/server?address=${late.serverAddress}`);
     assert.match(body.toString(), UPGRADE_REQUIRED);
     await until("autopilot rejects it too", () => UPGRADE_REQUIRED.test(leader.logTail(200)));
-    assert.equal((await voters(leader)).length, 3);
+    assert.equal((await getVoterIds(leader)).length, 3);
     assert(late.running);
   } finally {
     await late.kill();

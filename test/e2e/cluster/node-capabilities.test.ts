@@ -4,12 +4,12 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { Machine } from "../../support/machine.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { MockEngine } from "../../unit/agent/tasks/mock-engine.ts";
 
 describe("agents without a usable engine", { timeout: 300_000 }, () => {
-  const directory = scratchFolder("caps");
+  const directory = createTempDirectory("caps");
   const machines: Machine[] = [];
   let network = "";
   let manager: Machine;
@@ -22,13 +22,13 @@ describe("agents without a usable engine", { timeout: 300_000 }, () => {
     return machine;
   }
 
-  /** Creates a service of one process on a node, and returns the ID of that process. */
+  /** Creates a single-process service on a node and returns the PID. */
   async function runProcess(name: string, { name: node }: Machine): Promise<number> {
     const pidFile = join(directory, `${name}.pid`);
     const command = ["process", "sh", "-c", `echo $$ > ${pidFile}; exec sleep 600`];
     await manager.run(["service", "create", "-d", "--name", name, "--constraint", `node.hostname==${node}`, ...command]);
     await until(`${name} runs`, async () => (await manager.run(["service", "ps", name])).includes("Running "));
-    return until(`${name} has written its ID`, () => Number(readFileSync(pidFile, "utf8")) || undefined);
+    return until(`${name} has written its PID`, () => Number(readFileSync(pidFile, "utf8")) || undefined);
   }
 
   async function callAgent(method: string, path: string, body?: object): Promise<string> {
@@ -47,7 +47,7 @@ describe("agents without a usable engine", { timeout: 300_000 }, () => {
   after(async () => {
     await Promise.all(machines.map((machine) => machine.try(["swarm", "leave", "--force"]).catch(() => undefined)));
     await Promise.all(machines.map((machine) => machine.kill()));
-    removeFolder(directory);
+    removeDirectory(directory);
   });
 
   it("explains why containers wait, and starts them when the engine appears", async () => {
@@ -55,7 +55,7 @@ describe("agents without a usable engine", { timeout: 300_000 }, () => {
     const service = manager.run([...common, "--name", "web", "--replicas", "5", "app"]);
     const job = manager.run(["service", "create", "--name", "job", "--mode", "replicated-job", "app"]);
     const reason = /There is no Docker Engine at \S+engine\.sock/;
-    await until("service ps has the reason", async () => reason.test(await manager.run(["service", "ps", "--no-trunc", "web"])));
+    await until("service ps shows the reason", async () => reason.test(await manager.run(["service", "ps", "--no-trunc", "web"])));
     assert.match(await manager.run(["node", "ls"]), /UNAVAILABLE\n.*h1 +Ready .*containers \(There is no Docker Engine/);
     const [, merged, remedy, ...rest] = (await manager.run(["why", "web"])).split("\n");
     assert.match(merged ?? "", /^ {2}web\.1, web\.2, web\.3, … \(5 tasks\) {2}Waits for a node/);
@@ -84,7 +84,7 @@ describe("agents without a usable engine", { timeout: 300_000 }, () => {
       process.kill(pid, "SIGKILL");
       if (isLegacy) dropRegistrationOwners(manager);
       await manager.start();
-      await until("the replacement is registered alone", async () => {
+      await until("only the replacement task is registered", async () => {
         const ids = await localServices();
         return !ids.includes(taskId ?? "") && ids.length === users.length + 1;
       });
@@ -111,7 +111,7 @@ describe("agents without a usable engine", { timeout: 300_000 }, () => {
   }
 });
 
-/** Rewrites the stored registrations as versions that did not record their owner wrote them. */
+/** Rewrites the stored registrations in the legacy format, which has no owner field. */
 function dropRegistrationOwners({ dataDir }: Machine): void {
   for (const name of readdirSync(join(dataDir, "services"))) {
     const path = join(dataDir, "services", name);

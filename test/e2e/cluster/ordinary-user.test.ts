@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
-import { textOf } from "../../architecture/files.ts";
+import { readProjectFile } from "../../architecture/files.ts";
 import { OrdinaryUser } from "../../support/ordinary-user.ts";
 import { isAlive } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
@@ -10,14 +10,14 @@ describe("an agent without root", { timeout: 300_000 }, () => {
   before(() => user.start("-engine=none"));
   after(() => user[Symbol.asyncDispose]());
 
-  const linesOf = (service: string, count: number): Promise<readonly string[]> =>
+  const waitForLogLines = (service: string, count: number): Promise<readonly string[]> =>
     until(`${service} has logged ${count} lines`, async () => {
       const lines = (await user.run(`kvorum service logs --raw ${service}`)).split("\n").slice(0, -1);
       return lines.length === count && lines;
     });
 
   it("runs the commands at the top of the README", async () => {
-    const [, block = ""] = /```sh\n(.*?)```/s.exec(textOf("README.md")) ?? [];
+    const [, block = ""] = /```sh\n(.*?)```/s.exec(readProjectFile("README.md")) ?? [];
     const commands = block.split("\n").filter((line) => /^(curl|bin\/kvorum) /.test(line));
     assert(commands.some((line) => line.includes("service create")));
     const output = await user.run(commands.join("\n").replaceAll("127.0.0.1", user.address));
@@ -29,7 +29,7 @@ describe("an agent without root", { timeout: 300_000 }, () => {
     await user.run("printf hunter2 | kvorum secret create password -; printf blue | kvorum config create color -");
     const script = "echo $(cat $SECRETS_DIR/password) $(cat $CONFIGS_DIR/color) $(id -u); exec sleep 1000";
     await user.run(`kvorum service create -d --name reader --secret source=password,mode=0400 --config color process sh -c '${script}'`);
-    assert.deepEqual(await linesOf("reader", 1), [`hunter2 blue ${user.uid}`]);
+    assert.deepEqual(await waitForLogLines("reader", 1), [`hunter2 blue ${user.uid}`]);
   });
 
   it("keeps a task pending, with the reason, if it needs limits or another user", async () => {
@@ -42,7 +42,7 @@ describe("an agent without root", { timeout: 300_000 }, () => {
 
   it("kills a daemon that left the task's session and environment", async () => {
     await user.run(`kvorum service create -d --name daemon process sh -c '(setsid env -i sh -c "echo \\$\\$; exec sleep 1000" &); sleep 1000'`);
-    const pid = Number((await linesOf("daemon", 1))[0]);
+    const pid = Number((await waitForLogLines("daemon", 1))[0]);
     assert(isAlive(pid));
     await user.run("kvorum service rm daemon");
     await until("the daemon has exited", () => !isAlive(pid));

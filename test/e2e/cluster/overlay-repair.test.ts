@@ -4,7 +4,7 @@ import { text } from "node:stream/consumers";
 import { after, describe, it } from "node:test";
 import type { Overlay } from "../../../src/agent/network/overlay/index.ts";
 import { openLocalOverlay } from "../../../src/daemon/lifecycle/local-overlay.ts";
-import { realPlatform } from "../../../src/lib/platform/index.ts";
+import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { NodeNetworks, TrafficService } from "../../../src/model/index.ts";
 import { inNamespace, shell, withShortInterval } from "../../support/in-namespace.ts";
@@ -64,13 +64,13 @@ function callPlugin(name: string, body: object): Promise<void> {
   });
 }
 
-/** Does what the engine does when it starts a container. A namespace stands in for the container. */
+/** Simulates the engine starting a container, using a network namespace as the container. */
 async function startContainer(name: string, address: string): Promise<void> {
   await callPlugin("Join", { NetworkID: "engine-id", EndpointID: name });
   shell(`ip netns add ${name}; ip link set kvc${name} netns ${name} up; ip -n ${name} addr add ${address}/24 dev kvc${name}`);
 }
 
-const reaches = (address: string): Promise<unknown> =>
+const waitForPing = (address: string): Promise<unknown> =>
   until(`${address} responds`, () => shell(`ip netns exec a busybox ping -c 1 -W 1 ${address} > /dev/null && echo ok || :`) !== "");
 const bridgeMac = (): string => shell(`ip -n kvorum -br link show kvb7 | awk '{ print $3 }'`);
 
@@ -82,11 +82,12 @@ inNamespace("overlay networks repair themselves", { file: import.meta.url, tools
 
     async function restartAgent(whileStopped = ":"): Promise<Overlay | undefined> {
       await scope[Symbol.asyncDispose]();
-      // The stand-in that a stopping agent leaves has to listen before the next agent can end it.
-      if (log.length > 0) await until("the stand-in listens", () => shell("[ ! -S /run/docker/plugins/kvorum.sock ] || echo yes") !== "");
+      // The placeholder process left by a stopping agent must be listening before the next agent
+      // can stop it.
+      if (log.length > 0) await until("the placeholder process is listening", () => shell("[ ! -S /run/docker/plugins/kvorum.sock ] || echo yes") !== "");
       shell(whileStopped);
       scope = new Scope();
-      const real = realPlatform(scope, { log: { level: "warn", write: (line) => log.push(line) } });
+      const real = createRealPlatform(scope, { log: { level: "warn", write: (line) => log.push(line) } });
       const platform = { ...real, clock: withShortInterval(real.clock) };
       const environment = { env: {}, workingFolder: "/", userId: 0, processId: process.pid };
       return (await openLocalOverlay(scope, { platform, environment, dataDir: "/run/data", engine: "unix:///run/none.sock" })).overlay;
@@ -110,10 +111,10 @@ inNamespace("overlay networks repair themselves", { file: import.meta.url, tools
       await callPlugin("CreateNetwork", { NetworkID: "engine-id", Options: { "com.docker.network.generic": OPTIONS }, IPv4Data: pools });
       await startContainer("a", "10.0.0.2");
       await startContainer("b", "10.0.0.3");
-      await reaches("10.0.0.9");
+      await waitForPing("10.0.0.9");
     });
 
-    it("keeps the gateway's hardware address when containers come and go", async () => {
+    it("keeps the gateway's MAC address when containers start and stop", async () => {
       const before = bridgeMac();
       await startContainer("c", "10.0.0.4");
       shell("ip -n kvorum link set kvpc address 00:00:00:00:00:02");
@@ -132,7 +133,7 @@ inNamespace("overlay networks repair themselves", { file: import.meta.url, tools
         const before = kernelState();
         shell(command);
         await until("the state is restored", () => kernelState() === before).catch(() => assert.equal(kernelState(), before, log.join("")));
-        await reaches("10.0.0.9");
+        await waitForPing("10.0.0.9");
       });
     }
 
@@ -157,7 +158,7 @@ inNamespace("overlay networks repair themselves", { file: import.meta.url, tools
       await overlay?.adopt([{ Id: "engine-id", Driver: "kvorum", Options: OPTIONS, IPAM: { Config }, Internal: false }]);
       await startContainer("e", "10.0.0.6");
       shell("ip -n a neigh flush all");
-      for (const address of ["10.0.0.6", "10.0.0.9"]) await reaches(address);
+      for (const address of ["10.0.0.6", "10.0.0.9"]) await waitForPing(address);
     });
 
     it("deletes the devices of containers that stopped while the agent was down", async () => {

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { oldProgram } from "../../support/old-builds.ts";
-import { isAlive, RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { isAlive, RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
@@ -16,12 +16,12 @@ describe("process tasks of the previous release", { timeout: 300_000 }, () => {
   it("are adopted without a restart, report their exit codes, and can be stopped", async (t) => {
     const previous = await oldProgram(t, "d1cff22");
     if (previous === undefined) return;
-    const folder = scratchFolder("adoption");
+    const folder = createTempDirectory("adoption");
     const address = `${await freeLoopback()}.1`;
     const args = ["agent", "-server", "-bootstrap", `-data-dir=${folder}/data`, `-bind=${address}`, `-client=${address}`, "-engine=none"];
     const start = (command: string) => new RunningProgram({ command, args: [...args, "-enable-process-tasks"], logFile: join(folder, "log") });
     const api = (path: string, init?: RequestInit) => fetch(`http://${address}:8500/v1/engine/${path}`, init);
-    const statusesOf = async (service: string): Promise<readonly TaskStatus[]> => {
+    const getTaskStatuses = async (service: string): Promise<readonly TaskStatus[]> => {
       const response = await api(`tasks?filters=${JSON.stringify({ service: [service] })}`);
       return ((await response.json()) as readonly { readonly Status: TaskStatus }[]).map(({ Status }) => Status);
     };
@@ -32,7 +32,7 @@ describe("process tasks of the previous release", { timeout: 300_000 }, () => {
         `${name} is created`,
         async () => (await api("services/create", { method: "POST", body, headers: { "Content-Type": "application/json" } })).ok,
       );
-      const pid = await until(`${name} runs`, async () => (await statusesOf(name))[0]?.ContainerStatus?.PID || undefined);
+      const pid = await until(`${name} runs`, async () => (await getTaskStatuses(name))[0]?.ContainerStatus?.PID || undefined);
       t.after(() => void (isAlive(pid) && process.kill(pid, "SIGKILL")));
       return pid;
     };
@@ -40,7 +40,7 @@ describe("process tasks of the previous release", { timeout: 300_000 }, () => {
     let agent = start(previous);
     t.after(async () => {
       await agent.terminate();
-      removeFolder(folder);
+      removeDirectory(folder);
     });
     const stubborn = await create("stubborn", "trap '' TERM; exec /usr/bin/env -i /bin/sleep 1000");
     const job = await create("job", "trap 'exit 7' USR1; while :; do /bin/sleep 0.1; done");
@@ -52,10 +52,10 @@ describe("process tasks of the previous release", { timeout: 300_000 }, () => {
       return Object.keys(services).length === 2;
     });
     process.kill(job, "SIGUSR1");
-    const ended = await until("the job has ended", async () => (await statusesOf("job")).find(({ State }) => State === "failed"));
+    const ended = await until("the job has ended", async () => (await getTaskStatuses("job")).find(({ State }) => State === "failed"));
     assert.equal(ended.ContainerStatus?.ExitCode, 7);
     assert.deepEqual(
-      (await statusesOf("stubborn")).map(({ State, ContainerStatus }) => [State, ContainerStatus?.PID]),
+      (await getTaskStatuses("stubborn")).map(({ State, ContainerStatus }) => [State, ContainerStatus?.PID]),
       [["running", stubborn]],
     );
     assert(isAlive(stubborn));

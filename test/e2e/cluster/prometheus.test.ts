@@ -7,15 +7,17 @@ import { Api } from "../../support/api.ts";
 import { QUICK_GOSSIP } from "../../support/catalog.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
-import { PROGRAM, peer } from "../../support/programs.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { PROGRAM, findPeerProgram } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 
 const PROMETHEUS = "usr/bin/prometheus";
 const SETTINGS = { ...QUICK_GOSSIP, performance: { raft_multiplier: 1, leave_drain_time: "100ms" } };
-/** Prometheus hands on what it discovered every five seconds, and takes it in as often again. */
-const PATIENCE_MS = 90_000;
+/**
+ * Prometheus publishes discovered targets every five seconds and applies them at the same interval.
+ */
+const TIMEOUT_MS = 90_000;
 
 type Labels = Readonly<Record<string, string>>;
 
@@ -26,14 +28,17 @@ interface Target {
   readonly lastError: string;
 }
 
-/** What one service of a target looks like, in a line. */
-function described({ discoveredLabels: labels }: Target): string {
+/** Formats a target as one line. */
+function formatTarget({ discoveredLabels: labels }: Target): string {
   const { __meta_consul_node: node, __meta_consul_tags: tags, __meta_consul_health: health } = labels;
   return `${labels["__meta_consul_service_id"]}@${node} ${tags} ${health}`;
 }
 
-/** Its configuration: everything, one service with one tag, and the agent's own figures. */
-function configuration(agent: string): string {
+/**
+ * Builds a Prometheus configuration with three jobs: all services, one filtered service, and the
+ * agent's metrics.
+ */
+function buildConfig(agent: string): string {
   const discovery = { server: `${agent}:8500`, refresh_interval: "1s" };
   const keepNone = { relabel_configs: [{ action: "replace", target_label: "__scrape_interval__", replacement: "1h" }] };
   return JSON.stringify({
@@ -55,11 +60,11 @@ function configuration(agent: string): string {
   });
 }
 
-/** A server, two agents that are none, and the real Prometheus that asks the first of these. */
-class Scene implements AsyncDisposable {
+/** A server, two client agents, and a Prometheus that queries the first client. */
+class PrometheusFixture implements AsyncDisposable {
   readonly agent: ServerProcess;
   readonly doomed: ServerProcess;
-  readonly #folder = scratchFolder("prometheus");
+  readonly #folder = createTempDirectory("prometheus");
   readonly #cluster: Cluster;
   readonly #api: Api;
   #prometheus: RunningProgram | undefined;
@@ -80,20 +85,20 @@ class Scene implements AsyncDisposable {
     this.#api = new Api(`${loopback}.9`, 9090);
   }
 
-  static async open(): Promise<Scene> {
-    const scene = new Scene(await Cluster.form({ servers: 1, config: SETTINGS }), await freeLoopback());
-    scene.agent.start();
-    scene.doomed.start();
-    await Promise.all([scene.agent.answers(), scene.doomed.answers()]);
-    return scene;
+  static async open(): Promise<PrometheusFixture> {
+    const fixture = new PrometheusFixture(await Cluster.form({ servers: 1, config: SETTINGS }), await freeLoopback());
+    fixture.agent.start();
+    fixture.doomed.start();
+    await Promise.all([fixture.agent.waitForHttp(), fixture.doomed.waitForHttp()]);
+    return fixture;
   }
 
   startPrometheus(): void {
     const config = join(this.#folder, "prometheus.json");
-    writeFileSync(config, configuration(this.agent.address));
+    writeFileSync(config, buildConfig(this.agent.address));
     const listen = `${this.agent.address.replace(/\d+$/, "9")}:9090`;
     this.#prometheus = new RunningProgram({
-      command: peer(PROMETHEUS) ?? PROMETHEUS,
+      command: findPeerProgram(PROMETHEUS) ?? PROMETHEUS,
       args: [`--config.file=${config}`, `--web.listen-address=${listen}`, `--storage.tsdb.path=${join(this.#folder, "tsdb")}`],
       logFile: join(this.#folder, "prometheus.log"),
     });
@@ -104,20 +109,20 @@ class Scene implements AsyncDisposable {
     return data.activeTargets.filter(({ scrapePool }) => scrapePool === job);
   }
 
-  /** Waits until a job's targets are exactly these. */
-  async see(job: string, expected: readonly string[]): Promise<void> {
+  /** Waits until a job has exactly the expected targets. */
+  async waitForTargets(job: string, expected: readonly string[]): Promise<void> {
     let seen: readonly string[] = [];
     await until(
       `the targets of "${job}"`,
       async () => {
-        seen = (await this.targets(job)).map(described).sort();
+        seen = (await this.targets(job)).map(formatTarget).sort();
         return assert.deepEqual(seen, [...expected].sort()) === undefined;
       },
-      PATIENCE_MS,
+      TIMEOUT_MS,
     );
   }
 
-  /** The value of an expression in its query language. */
+  /** Evaluates a PromQL expression. */
   async value(expression: string): Promise<number> {
     const answer = (await this.#api.json("GET", `/api/v1/query?query=${encodeURIComponent(expression)}`)) as {
       readonly data: { readonly result: readonly { readonly value: readonly [number, string] }[] };
@@ -133,53 +138,53 @@ class Scene implements AsyncDisposable {
     await Promise.all([this.#prometheus?.kill(), this.agent.kill(), this.doomed.kill()]);
     this.#api.close();
     await this.#cluster[Symbol.asyncDispose]();
-    removeFolder(this.#folder);
+    removeDirectory(this.#folder);
   }
 }
 
 async function register(agent: ServerProcess, service: object): Promise<void> {
-  const { status, body } = await agent.api.ask("PUT", "/v1/agent/service/register", { body: JSON.stringify(service) });
+  const { status, body } = await agent.api.request("PUT", "/v1/agent/service/register", { body: JSON.stringify(service) });
   assert.equal(status, 200, body.toString());
 }
 
 async function put(agent: ServerProcess, path: string): Promise<void> {
-  assert.equal((await agent.api.ask("PUT", path)).status, 200, path);
+  assert.equal((await agent.api.request("PUT", path)).status, 200, path);
 }
 
 const CONSUL = "consul@s1 ,, passing";
 
-describe("the real Prometheus with consul_sd_configs", { timeout: 400_000 }, () => {
-  it("finds services with tags, meta and health, follows every change, and reads the agent's own figures", async (t: TestContext) => {
-    if (peer(PROMETHEUS) === undefined) {
-      cannotRun(t, "prometheus 2.24.1, the last that Debian built with Consul discovery, to discover services by this agent and read its figures");
+describe("Prometheus with consul_sd_configs", { timeout: 400_000 }, () => {
+  it("discovers services with tags, meta and health, tracks changes, and scrapes the agent's metrics", async (t: TestContext) => {
+    if (findPeerProgram(PROMETHEUS) === undefined) {
+      cannotRun(t, "prometheus 2.24.1, the last Debian build with Consul service discovery");
       return;
     }
-    await using scene = await Scene.open();
-    const { agent, doomed } = scene;
+    await using fixture = await PrometheusFixture.open();
+    const { agent, doomed } = fixture;
     const steady = { Name: "steady", Port: 80, Address: "10.9.8.7", Meta: { "a-b": "c" }, TaggedAddresses: { wan: { Address: "1.2.3.4", Port: 81 } } };
     await register(agent, { ...steady, Tags: ["blue", "eu"] });
     await register(agent, { Name: "sick", Port: 1, Check: { TTL: "10m", Status: "critical" } });
     await register(agent, { Name: "leaving", Port: 2 });
     await register(doomed, { Name: "orphan", Port: 3, Check: { TTL: "10m", Status: "passing" } });
-    await until("the agent has met its server", async () => {
-      const { status, body } = await agent.api.ask("GET", "/v1/catalog/service/orphan");
+    await until("the agent has joined its server", async () => {
+      const { status, body } = await agent.api.request("GET", "/v1/catalog/service/orphan");
       return status === 200 && body.toString().trim() !== "[]";
     });
-    scene.startPrometheus();
+    fixture.startPrometheus();
 
-    await scene.see("everything", [
+    await fixture.waitForTargets("everything", [
       "steady@living ,blue,eu, passing",
       "sick@living ,, critical",
       "leaving@living ,, passing",
       "orphan@doomed ,, passing",
       CONSUL,
     ]);
-    await scene.see("chosen", ["steady@living ,blue,eu, passing"]);
+    await fixture.waitForTargets("chosen", ["steady@living ,blue,eu, passing"]);
     const {
       __meta_consul_service_metadata_a_b: meta,
       __meta_consul_metadata_rack: rack,
       ...labels
-    } = (await scene.targets("chosen"))[0]?.discoveredLabels ?? {};
+    } = (await fixture.targets("chosen"))[0]?.discoveredLabels ?? {};
     assert.deepEqual([meta, rack], ["c", "r7"]);
     assert.equal(labels["__address__"], "10.9.8.7:80");
     assert.equal(labels["__meta_consul_address"], agent.address);
@@ -192,21 +197,21 @@ describe("the real Prometheus with consul_sd_configs", { timeout: 400_000 }, () 
     await put(agent, "/v1/agent/check/pass/service:sick");
     await put(agent, "/v1/agent/service/deregister/leaving");
 
-    await scene.see("everything", [
+    await fixture.waitForTargets("everything", [
       "steady@living ,blue,us, passing",
       "sick@living ,, passing",
       "fresh@living ,new, passing",
       "orphan@doomed ,, critical",
       CONSUL,
     ]);
-    await scene.see("chosen", []);
+    await fixture.waitForTargets("chosen", []);
 
-    const [figures] = await until("its figures are read", async () => {
-      const found = await scene.targets("figures");
+    const [figures] = await until("the agent's metrics are scraped", async () => {
+      const found = await fixture.targets("figures");
       return found[0]?.health === "up" ? found : undefined;
     });
     assert.equal(figures?.lastError, "");
-    await until("figures of the agent are in its store", async () => (await scene.value('count({job="figures"})')) > 20);
-    assert.doesNotMatch(scene.log(), /level=(error|warn).*(consul|figures|parse)/i);
+    await until("Prometheus has stored the agent's metrics", async () => (await fixture.value('count({job="figures"})')) > 20);
+    assert.doesNotMatch(fixture.log(), /level=(error|warn).*(consul|figures|parse)/i);
   });
 });

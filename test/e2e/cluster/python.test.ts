@@ -7,12 +7,12 @@ import { promisify } from "node:util";
 import { Cluster } from "../../support/cluster.ts";
 import { cannotRun } from "../../support/missing.ts";
 
-/** Debian's own: its packages are for no other. */
+/** Debian's interpreter, the only one that can import Debian's Python packages. */
 const PYTHON = "/usr/bin/python3";
 const SCRIPT = join(dirname(fileURLToPath(import.meta.url)), "python.py");
 const run = promisify(execFile);
 
-/** What the script prints, step by step, with Consul 1.8.7 (`KVORUM_TEST_PROGRAM`) as with ours. */
+/** Expected output of each script step. It is the same for Consul 1.8.7 (`KVORUM_TEST_PROGRAM`). */
 const EXPECTED: readonly (readonly [step: string, result: unknown])[] = [
   ["put", true],
   ["get", ["one", 7, 0, false]],
@@ -64,12 +64,12 @@ function hasLibrary(): boolean {
     execFileSync(PYTHON, ["-c", "import consul"], { stdio: "ignore" });
     return true;
   } catch {
-    return false; // neither the interpreter nor its library need be there
+    return false; // the interpreter or the library is not installed
   }
 }
 
-describe("the real python3-consul", { timeout: 300_000 }, () => {
-  it("reads, writes, waits, locks, registers and asks", async (t: TestContext) => {
+describe("the python3-consul client", { timeout: 300_000 }, () => {
+  it("works with the KV, session, catalog, health, event and query APIs", async (t: TestContext) => {
     if (!hasLibrary()) {
       cannotRun(t, "python3-consul, a client library");
       return;

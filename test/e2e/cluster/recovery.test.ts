@@ -3,13 +3,13 @@ import { spawnSync } from "node:child_process";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { addVoter, Cluster, voters } from "../../support/cluster.ts";
-import { familyOf, PROGRAM } from "../../support/programs.ts";
+import { addVoter, Cluster, getVoterIds } from "../../support/cluster.ts";
+import { getProgramFamily, PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 
-describe("a cluster that lost its quorum for good", { timeout: 400_000 }, () => {
-  it("comes back with the two servers that raft/peers.json names", async () => {
+describe("a cluster that has permanently lost quorum", { timeout: 400_000 }, () => {
+  it("recovers with the two servers listed in raft/peers.json", async () => {
     await using cluster = await Cluster.form({ servers: 3 });
     await (await cluster.leader()).api.put("kept", "yes");
     const [one, two, three] = cluster.servers;
@@ -23,51 +23,51 @@ describe("a cluster that lost its quorum for good", { timeout: 400_000 }, () => 
     }
     const leader = await cluster.leader(60_000);
     assert.equal(await leader.api.get("kept"), "yes");
-    assert.deepEqual([...(await voters(leader))].sort(), remaining.map(nodeId).sort());
-    for (const server of remaining) assert(!existsSync(join(server.dataFolder, "raft", "peers.json")), "the file is used once");
+    assert.deepEqual([...(await getVoterIds(leader))].sort(), remaining.map(nodeId).sort());
+    for (const server of remaining) assert(!existsSync(join(server.dataFolder, "raft", "peers.json")), "peers.json is deleted after use");
   });
 
-  it("comes back from one server by one command, which states the loss first", async (t) => {
-    if (familyOf(PROGRAM) === "consul") return t.diagnostic("Consul has no such command");
+  it("recovers from one server with operator raft recover, which first warns of data loss", async (t) => {
+    if (getProgramFamily(PROGRAM) === "consul") return t.diagnostic("Consul has no such command");
     await using cluster = await Cluster.form({ servers: 3 });
     await (await cluster.leader()).api.put("kept", "yes");
     const [one, two] = cluster.servers;
     assert(one !== undefined && two !== undefined);
-    await until("the first has it itself", async () => (await one.api.get("kept", "stale")) === "yes");
+    await until("the first server has applied the write", async () => (await one.api.get("kept", "stale")) === "yes");
     // A server can apply a committed entry before its own copy is on disk.
     await one.stop();
     await Promise.all(cluster.servers.map((server) => server.kill()));
-    const asked = recover(one);
-    assert.notEqual(asked.status, 0, "nothing is done before the loss is accepted");
-    assert.match(asked.stdout + asked.stderr, /los[est]/i, "it says what is lost");
+    const unconfirmed = recover(one);
+    assert.notEqual(unconfirmed.status, 0, "recovery requires confirmation");
+    assert.match(unconfirmed.stdout + unconfirmed.stderr, /los[est]/i, "the output warns of data loss");
     const done = recover(one, "-yes");
     assert.equal(done.status, 0, done.stdout + done.stderr);
     one.start();
-    await until("it leads alone", async () => (await one.api.leader()) === one.serverAddress);
+    await until("the recovered server is the leader", async () => (await one.api.leader()) === one.serverAddress);
     assert.equal(await one.api.get("kept"), "yes");
-    assert.deepEqual(await voters(one), [nodeId(one)]);
+    assert.deepEqual(await getVoterIds(one), [nodeId(one)]);
   });
 
-  it("takes a new server in where a dead one was removed", async (t) => {
-    if (familyOf(PROGRAM) === "consul") return t.diagnostic("Consul joins by gossip");
+  it("accepts a new server in place of a removed one", async (t) => {
+    if (getProgramFamily(PROGRAM) === "consul") return t.diagnostic("Consul joins by gossip");
     await using cluster = await Cluster.form({ servers: 3 });
     const leader = await cluster.leader();
     const [gone, stays] = await cluster.followers();
     assert(gone !== undefined && stays !== undefined);
     const id = nodeId(gone);
     await gone.kill();
-    assert.equal((await leader.api.ask("DELETE", `/v1/operator/raft/peer?id=${id}`)).status, 200);
-    await until("it is out", async () => !(await voters(leader)).includes(id));
+    assert.equal((await leader.api.request("DELETE", `/v1/operator/raft/peer?id=${id}`)).status, 200);
+    await until("the dead server is removed", async () => !(await getVoterIds(leader)).includes(id));
     await using spare = await Cluster.plan({ servers: 1, prefix: "fresh" });
     const [fresh] = spare.servers;
     assert(fresh !== undefined);
     fresh.start();
-    await fresh.answers();
+    await fresh.waitForHttp();
     await leader.api.put("before", "joined");
     await addVoter(leader, fresh);
-    await until("the new one has everything", async () => (await fresh.api.get("before", "stale")) === "joined");
+    await until("the new server has caught up", async () => (await fresh.api.get("before", "stale")) === "joined");
     await leader.kill();
-    const next = await until("one of the two leads", async () => {
+    const next = await until("a remaining server is the leader", async () => {
       const name = await fresh.api.leader();
       return [fresh, stays].find(({ serverAddress }) => serverAddress === name);
     });

@@ -3,11 +3,11 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { findUnlockKey, Machine } from "../../support/machine.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 
 describe("restoring a backup of a secure cluster onto new machines", { timeout: 340_000 }, () => {
-  const directory = scratchFolder("restore");
+  const directory = createTempDirectory("restore");
   const backup = join(directory, "backup.snap");
   const machines: Machine[] = [];
   let network = "";
@@ -73,7 +73,7 @@ describe("restoring a backup of a secure cluster onto new machines", { timeout: 
     await h1?.try(["service", "rm", "web", "db"]);
     for (const machine of machines.toReversed()) if (machine.program.running) await machine.try(["swarm", "leave", "--force"]);
     await Promise.all(machines.map((machine) => machine.kill()));
-    removeFolder(directory);
+    removeDirectory(directory);
   });
 
   it("brings back the data and the old tokens, and keeps the token that restored it", async () => {

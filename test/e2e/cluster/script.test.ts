@@ -6,13 +6,13 @@ import { describe, it } from "node:test";
 import { ROOT } from "../../architecture/files.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { Api } from "../../support/api.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
 type Cluster = (...words: readonly string[]) => { readonly status: number | null; readonly stdout: string };
 
-function clusterIn(folder: string, net: string): Cluster {
+function createClusterRunner(folder: string, net: string): Cluster {
   const script = join(ROOT, "scripts", "cluster.ts");
   return (...words) =>
     spawnSync(process.execPath, ["--import", "tsx", script, ...words, "--net", net, "--state", join(folder, "state")], {
@@ -23,10 +23,10 @@ function clusterIn(folder: string, net: string): Cluster {
 }
 
 describe("npm run cluster", () => {
-  it("starts three servers that vote with one command, keeps their data over down and up, and stops them with another", async () => {
-    const folder = scratchFolder("script");
+  it("starts and stops three voting servers and keeps their data across down and up", async () => {
+    const folder = createTempDirectory("script");
     const net = await freeLoopback();
-    const cluster = clusterIn(folder, net);
+    const cluster = createClusterRunner(folder, net);
     const api = new Api(`${net}.2`);
     try {
       const up = cluster("up", "3");
@@ -44,19 +44,19 @@ describe("npm run cluster", () => {
     } finally {
       cluster("down");
       api.close();
-      removeFolder(folder);
+      removeDirectory(folder);
     }
   });
 
-  it("leaves an agent alone that runs at one of its addresses", async () => {
-    const folder = scratchFolder("script");
+  it("refuses to start when another agent uses one of its addresses", async () => {
+    const folder = createTempDirectory("script");
     const net = await freeLoopback();
     const args = ["agent", "-dev", `-bind=${net}.1`, `-client=${net}.1`, "-dns-port=-1"];
     const agent = new RunningProgram({ command: PROGRAM, args, logFile: join(folder, "agent.log") });
     const api = new Api(`${net}.1`);
-    const cluster = clusterIn(folder, net);
+    const cluster = createClusterRunner(folder, net);
     try {
-      await until("the agent takes keys", () => api.put("mine", "yes").catch(() => false));
+      await until("the agent accepts writes", () => api.put("mine", "yes").catch(() => false));
       const up = cluster("up", "3");
       assert.match(up.stdout, new RegExp(`^An agent runs already at http://${net.replaceAll(".", "\\.")}\\.1:8500\\.`));
       assert.equal(up.status, 1);
@@ -65,7 +65,7 @@ describe("npm run cluster", () => {
       cluster("down");
       api.close();
       await agent.terminate();
-      removeFolder(folder);
+      removeDirectory(folder);
     }
   });
 });

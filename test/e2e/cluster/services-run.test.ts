@@ -6,19 +6,19 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { Api } from "../../support/api.ts";
-import { isAlive, RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { isAlive, RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
-/** A dev agent on a machine without a container engine, and the three commands that a newcomer tries first. */
-describe("services of a dev agent", { timeout: 120_000 }, () => {
+/** Covers the first commands a new user tries, on a dev agent without a container engine. */
+describe("services on a dev agent", { timeout: 120_000 }, () => {
   let folder = "";
   let address = "";
   let agent: RunningProgram;
   let api: Api;
 
   before(async () => {
-    folder = scratchFolder("services-run");
+    folder = createTempDirectory("services-run");
     address = `${await freeLoopback()}.1`;
     agent = new RunningProgram({
       command: PROGRAM,
@@ -32,7 +32,7 @@ describe("services of a dev agent", { timeout: 120_000 }, () => {
   after(async () => {
     api.close();
     await agent.kill();
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
   const kvorum = (...argv: readonly string[]): Promise<{ readonly code: number | null; readonly out: string; readonly err: string }> =>
@@ -44,7 +44,7 @@ describe("services of a dev agent", { timeout: 120_000 }, () => {
       child.on("close", (code) => resolve({ code, ...texts }));
     });
 
-  it("are waited for until they are complete when they are jobs", async () => {
+  it("block service create until a job completes", async () => {
     const { code, out } = await kvorum("service", "create", "--name", "job", "--mode", "replicated-job", "--replicas", "2", "process", "echo", "done");
     assert.equal(code, 0);
     assert.match(out, /\njob progress: 2 out of 2 complete\njob: complete\n$/);
@@ -52,7 +52,7 @@ describe("services of a dev agent", { timeout: 120_000 }, () => {
     assert.equal((await kvorum("service", "rm", "job")).code, 0);
   });
 
-  it("are created as processes, listed and explained, serve, and end with the agent", async () => {
+  it("run as processes, appear in ps and why, serve requests and stop with the agent", async () => {
     const created = await kvorum("service", "create", "--name", "web", "--replicas", "3", "process", "node", "examples/hello-server.js");
     assert.deepEqual([created.code, created.err], [0, ""]);
     assert.match(created.out, /^[a-z0-9]{25}\n[\s\S]*overall progress: 3 out of 3 tasks\n[\s\S]*verify: Service converged\n$/);

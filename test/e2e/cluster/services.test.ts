@@ -5,7 +5,7 @@ import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { QUICK_GOSSIP } from "../../support/catalog.ts";
 import { Cluster } from "../../support/cluster.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -13,7 +13,7 @@ import { until } from "../../support/until.ts";
 const SETTINGS = { ...QUICK_GOSSIP, performance: { raft_multiplier: 1, leave_drain_time: "100ms" } };
 const WEB = JSON.stringify({ Name: "web", Port: 80, Check: { TTL: "120s" } });
 
-describe("services of an agent that is no server", { timeout: 400_000 }, () => {
+describe("services of a client agent", { timeout: 400_000 }, () => {
   let cluster: Cluster;
   let client: ServerProcess;
   let folder: string;
@@ -21,7 +21,7 @@ describe("services of an agent that is no server", { timeout: 400_000 }, () => {
 
   before(async () => {
     cluster = await Cluster.form({ servers: 1, config: SETTINGS });
-    folder = scratchFolder("services");
+    folder = createTempDirectory("services");
     definitions = join(folder, "services.json");
     mkdirSync(folder, { recursive: true });
     writeFileSync(definitions, JSON.stringify({ service: { name: "configured", port: 1 } }));
@@ -32,7 +32,7 @@ describe("services of an agent that is no server", { timeout: 400_000 }, () => {
   after(async () => {
     await client.kill();
     await cluster[Symbol.asyncDispose]();
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
   const start = (): void => client.start([`-retry-join=${cluster.servers[0]?.address ?? ""}`, "-retry-interval=1s", `-config-file=${definitions}`]);
@@ -41,38 +41,38 @@ describe("services of an agent that is no server", { timeout: 400_000 }, () => {
     assert(api !== undefined);
     return api;
   };
-  const inCatalog = async (): Promise<readonly string[]> => {
+  const listCatalogServices = async (): Promise<readonly string[]> => {
     const found = (await server().json("GET", "/v1/catalog/node/c1")) as { readonly Services: Readonly<Record<string, unknown>> } | null;
     return Object.keys(found?.Services ?? {}).sort();
   };
-  const passing = async (): Promise<number> => ((await server().json("GET", "/v1/health/service/web?passing")) as readonly unknown[]).length;
+  const countPassing = async (): Promise<number> => ((await server().json("GET", "/v1/health/service/web?passing")) as readonly unknown[]).length;
 
-  it("are in the catalog at once, with their checks", async () => {
-    await until("the configured one is there", async () => (await inCatalog()).includes("configured"));
-    assert.equal((await client.api.ask("PUT", "/v1/agent/service/register", { body: WEB })).status, 200);
-    await until("it is there", async () => (await inCatalog()).includes("web"));
-    assert.equal(await passing(), 0);
-    await client.api.ask("PUT", "/v1/agent/check/pass/service:web");
-    await until("it is passing", async () => (await passing()) === 1);
+  it("are synced to the catalog immediately with their checks", async () => {
+    await until("the configured service is in the catalog", async () => (await listCatalogServices()).includes("configured"));
+    assert.equal((await client.api.request("PUT", "/v1/agent/service/register", { body: WEB })).status, 200);
+    await until("the service is in the catalog", async () => (await listCatalogServices()).includes("web"));
+    assert.equal(await countPassing(), 0);
+    await client.api.request("PUT", "/v1/agent/check/pass/service:web");
+    await until("the service is passing", async () => (await countPassing()) === 1);
   });
 
-  it("outlive a kill -9 of their agent, with the last report", async () => {
+  it("survive kill -9 of the agent with their last check status", async () => {
     await client.kill();
     start();
-    await until("it answers", async () => Object.keys((await client.api.json("GET", "/v1/agent/services")) as object).length === 2);
-    await until("it is passing", async () => (await passing()) === 1);
+    await until("the agent lists both services", async () => Object.keys((await client.api.json("GET", "/v1/agent/services")) as object).length === 2);
+    await until("the service is passing", async () => (await countPassing()) === 1);
   });
 
-  it("stay away when they are taken out of the catalog at a server", async () => {
+  it("are not re-registered after a catalog deregistration", async () => {
     const body = JSON.stringify({ Node: "c1", ServiceID: "web" });
-    assert.equal((await server().ask("PUT", "/v1/catalog/deregister", { body })).status, 200);
-    await until("the agent has heard of it", async () => !Object.hasOwn((await client.api.json("GET", "/v1/agent/services")) as object, "web"));
-    await until("the catalog has followed", async () => (await inCatalog()).join() === "configured");
+    assert.equal((await server().request("PUT", "/v1/catalog/deregister", { body })).status, 200);
+    await until("the agent has removed the service", async () => !Object.hasOwn((await client.api.json("GET", "/v1/agent/services")) as object, "web"));
+    await until("the catalog is updated", async () => (await listCatalogServices()).join() === "configured");
   });
 
-  it("follow their configuration when it is read anew", async () => {
+  it("are updated when the configuration is reloaded", async () => {
     writeFileSync(definitions, JSON.stringify({ service: { name: "another", port: 1 } }));
-    assert.equal((await client.api.ask("PUT", "/v1/agent/reload")).status, 200);
-    await until("the catalog has followed", async () => (await inCatalog()).join() === "another");
+    assert.equal((await client.api.request("PUT", "/v1/agent/reload")).status, 200);
+    await until("the catalog is updated", async () => (await listCatalogServices()).join() === "another");
   });
 });

@@ -4,12 +4,12 @@ import { createServer, type Socket } from "node:net";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
-import { RunningProgram, scratchFolder } from "../../support/processes.ts";
+import { RunningProgram, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
 async function startAgent(address: string, hcl: string) {
-  const directory = scratchFolder("shutdown");
+  const directory = createTempDirectory("shutdown");
   const args = ["agent", "-server", "-bootstrap", `-data-dir=${directory}/data`, `-bind=${address}`, `-client=${address}`, "-engine=none", `-hcl=${hcl}`];
   const agent = new RunningProgram({ command: PROGRAM, args, logFile: join(directory, "log") });
   await until("the agent is running", () => agent.log().includes("agent running"));

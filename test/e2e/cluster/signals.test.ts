@@ -5,7 +5,7 @@ import { createServer, type Server } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 
 describe("a signal to an agent that is still starting", { timeout: 120_000 }, () => {
@@ -13,14 +13,14 @@ describe("a signal to an agent that is still starting", { timeout: 120_000 }, ()
   let silent: Server;
 
   before(async () => {
-    folder = scratchFolder("signals");
+    folder = createTempDirectory("signals");
     silent = createServer();
     silent.listen(8301, `${await freeLoopback()}.1`);
     await once(silent, "listening");
   });
   after(() => {
     silent.close();
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
   for (const [kind, signal, code] of [
@@ -28,20 +28,20 @@ describe("a signal to an agent that is still starting", { timeout: 120_000 }, ()
     ["server", "SIGINT", 0],
     ["client", "SIGINT", 0],
   ] as const) {
-    it(`ends it on ${signal} as a ${kind} with exit code ${code}, in order; SIGHUP does not`, async () => {
+    it(`stops a ${kind} cleanly with exit code ${code} on ${signal}, but not on SIGHUP`, async () => {
       const address = `${await freeLoopback()}.1`;
       const at = silent.address();
       assert(at !== null && typeof at === "object");
       const data = join(folder, `${kind}-${signal}`);
       const pidFile = `${data}.pid`;
       const file = `${data}.json`;
-      // whom it is to join takes its connection and says nothing
+      // The join target accepts the connection but never responds.
       const settings = { data_dir: data, pid_file: pidFile, server: kind === "server", bootstrap: kind === "server", start_join: [at.address] };
       writeFileSync(file, JSON.stringify({ ...settings, bind_addr: address, client_addr: address, disable_update_check: true }));
       const agent = new RunningProgram({ command: PROGRAM, args: ["agent", `-config-file=${file}`], logFile: `${data}.log` });
 
       await once(silent, "connection");
-      // its own log is held back until it has started, the stream of it is not
+      // The agent buffers its log until startup completes, but the monitor stream is live.
       const monitor = await fetch(`http://${address}:8500/v1/agent/monitor?loglevel=error`);
       agent.signal("SIGHUP");
       await readUntil(monitor, "Caught a signal: signal=SIGHUP");
@@ -54,7 +54,7 @@ describe("a signal to an agent that is still starting", { timeout: 120_000 }, ()
   }
 });
 
-/** Reads an answer that goes on until this text has come, and leaves it. */
+/** Reads a streaming response until it contains the text. */
 async function readUntil({ body }: Response, text: string): Promise<void> {
   assert(body !== null);
   let read = "";
@@ -62,5 +62,5 @@ async function readUntil({ body }: Response, text: string): Promise<void> {
     read += Buffer.from(part).toString();
     if (read.includes(text)) return;
   }
-  assert.fail(`The answer ended without "${text}": ${read}`);
+  assert.fail(`The response ended without "${text}": ${read}`);
 }

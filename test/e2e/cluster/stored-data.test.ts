@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { ROOT } from "../../architecture/files.ts";
 import { freeLoopback } from "../../support/addresses.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -14,60 +14,63 @@ const ARCHIVE = join(ROOT, "test", "fixtures", "stored", "format-1.tar.gz");
 const CONFIG = { bootstrap: true, service: { name: "configured", port: 81 } };
 
 describe("data stored by an earlier version", { timeout: 120_000 }, () => {
-  it("opens whole: format 1, a snapshot and the log after it", async () => {
-    const folder = scratchFolder("stored");
+  it("is fully loaded from a format 1 snapshot and log", async () => {
+    const folder = createTempDirectory("stored");
     execFileSync("tar", ["-xzf", ARCHIVE, "-C", folder]);
     const server = new ServerProcess({ program: PROGRAM, name: "keeper", address: `${await freeLoopback()}.1`, folder, config: CONFIG });
     try {
       server.start();
-      await until("it leads", async () => (await server.api.leader()) !== "", 60_000);
-      const before = answersOf(readFileSync(join(folder, "expected.txt"), "utf8"));
-      assert(before.size > 5, "the archive says what is expected");
+      await until("a leader is elected", async () => (await server.api.leader()) !== "", 60_000);
+      const before = parseResponses(readFileSync(join(folder, "expected.txt"), "utf8"));
+      assert(before.size > 5, "the archive contains expected responses");
       for (const [path, expected] of before) {
-        await until(`${path} answers as before`, async () => same(await server.api.json("GET", `/v1/${path}`), expected), 20_000, 100).catch(async () => {
-          assert.deepEqual(settled(await server.api.json("GET", `/v1/${path}`)), settled(expected), path);
+        await until(`${path} returns the recorded response`, async () => isEquivalent(await server.api.json("GET", `/v1/${path}`), expected), 20_000, 100).catch(async () => {
+          assert.deepEqual(normalize(await server.api.json("GET", `/v1/${path}`)), normalize(expected), path);
         });
       }
     } finally {
       await server.kill();
-      await removeFolder(folder);
+      await removeDirectory(folder);
     }
   });
 
   it("is restored from a snapshot archive of format 1", async () => {
-    const folder = scratchFolder("stored");
+    const folder = createTempDirectory("stored");
     execFileSync("tar", ["-xzf", ARCHIVE, "-C", folder, "backup.snap", "expected.txt"]);
     const server = new ServerProcess({ program: PROGRAM, name: "other", address: `${await freeLoopback()}.1`, folder, config: CONFIG });
     try {
       server.start();
-      await until("it leads", async () => (await server.api.leader()) !== "", 60_000);
-      const { status } = await server.api.ask("PUT", "/v1/snapshot", { body: readFileSync(join(folder, "backup.snap")) });
+      await until("a leader is elected", async () => (await server.api.leader()) !== "", 60_000);
+      const { status } = await server.api.request("PUT", "/v1/snapshot", { body: readFileSync(join(folder, "backup.snap")) });
       assert.equal(status, 200);
       assert.equal(await server.api.get("config/key20"), "value 20");
       assert.equal(await server.api.get("lock/leader"), "held");
     } finally {
       await server.kill();
-      await removeFolder(folder);
+      await removeDirectory(folder);
     }
   });
 });
 
-/** Path → answer, from `== path` lines each followed by its JSON. */
-function answersOf(text: string): Map<string, unknown> {
+/** Parses `== path` lines, each followed by JSON, into a map of responses by path. */
+function parseResponses(text: string): Map<string, unknown> {
   const parts = text.split(/^== (.*)$/m).slice(1);
   return new Map(parts.flatMap((part, at) => (at % 2 === 0 ? [[part, JSON.parse(parts[at + 1] ?? "")] as const] : [])));
 }
 
-function same(a: unknown, b: unknown): boolean {
-  return JSON.stringify(settled(a)) === JSON.stringify(settled(b));
+function isEquivalent(a: unknown, b: unknown): boolean {
+  return JSON.stringify(normalize(a)) === JSON.stringify(normalize(b));
 }
 
-/** Without what a new address and a new start change of the node itself; a TTL check is critical until its program reports again. */
-function settled(answer: unknown): unknown {
-  const kept = (key: string, value: unknown): unknown => {
+/**
+ * Removes fields that change with a restart or a new address, including the status of TTL checks,
+ * which are critical until their next update.
+ */
+function normalize(answer: unknown): unknown {
+  const replacer = (key: string, value: unknown): unknown => {
     if (/^(Address|TaggedAddresses|ModifyIndex|Output)$/.test(key)) return undefined;
     const isTtlCheck = typeof value === "object" && value !== null && "Type" in value && value.Type === "ttl";
     return isTtlCheck ? { ...value, Type: "its program reports", Status: undefined } : value;
   };
-  return JSON.parse(JSON.stringify(answer, kept));
+  return JSON.parse(JSON.stringify(answer, replacer));
 }

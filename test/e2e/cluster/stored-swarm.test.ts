@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { ROOT } from "../../architecture/files.ts";
 import { freeLoopback } from "../../support/addresses.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -41,7 +41,7 @@ function assertContains(actual: unknown, expected: unknown, path: string, field 
 }
 
 async function withArchive(members: readonly string[], body: (server: ServerProcess, expected: Expected) => Promise<void>): Promise<void> {
-  const folder = scratchFolder("stored");
+  const folder = createTempDirectory("stored");
   execFileSync("tar", ["-xzf", ARCHIVE, "--no-same-owner", "-C", folder, "expected.json", ...members]);
   const expected = JSON.parse(readFileSync(join(folder, "expected.json"), "utf8")) as Expected;
   const server = new ServerProcess({ program: PROGRAM, name: "keeper", address: `${await freeLoopback()}.1`, folder, config: CONFIG });
@@ -49,7 +49,7 @@ async function withArchive(members: readonly string[], body: (server: ServerProc
     await withLogs([server], () => body(server, expected));
   } finally {
     await removeServices(server).finally(() => server.kill());
-    removeFolder(folder);
+    removeDirectory(folder);
   }
 }
 
@@ -60,8 +60,8 @@ async function checkResponses({ api }: ServerProcess, responses: readonly (reado
 
 async function checkWorks(server: ServerProcess, { appToken }: Expected): Promise<void> {
   const headers = { "X-Consul-Token": appToken };
-  assert.equal((await server.api.ask("PUT", "/v1/kv/app/new", { headers })).status, 200);
-  assert.equal((await server.api.ask("PUT", "/v1/kv/other", { headers })).status, 403);
+  assert.equal((await server.api.request("PUT", "/v1/kv/app/new", { headers })).status, 200);
+  assert.equal((await server.api.request("PUT", "/v1/kv/other", { headers })).status, 403);
   await until("new tasks print the stored secret and config", async () => {
     type Task = { readonly ID: string; readonly Status: { readonly State: string } };
     const running = ((await server.api.json("GET", "/v1/engine/tasks")) as readonly Task[]).filter(({ Status }) => Status.State === "running");
@@ -71,15 +71,15 @@ async function checkWorks(server: ServerProcess, { appToken }: Expected): Promis
 }
 
 describe("an encrypted swarm stored by d1cff22", { timeout: 300_000 }, () => {
-  it("opens whole with its unlock key", async () => {
+  it("is fully loaded with its unlock key", async () => {
     await withArchive(["data"], async (server, expected) => {
       server.start();
-      await until("it is locked", async () => (await server.api.ask("GET", "/v1/engine/info")).body.includes('"locked"'));
+      await until("the server is locked", async () => (await server.api.request("GET", "/v1/engine/info")).body.includes('"locked"'));
       assert.equal(readFormat(server), 2);
       const body = JSON.stringify({ UnlockKey: expected.unlockKey });
-      assert.equal((await server.api.ask("POST", "/v1/engine/swarm/unlock", { body, timeoutMs: 90_000 })).status, 200);
+      assert.equal((await server.api.request("POST", "/v1/engine/swarm/unlock", { body, timeoutMs: 90_000 })).status, 200);
       server.api.token = expected.managementToken;
-      await until("it leads", () => server.api.json("GET", "/v1/engine/nodes"));
+      await until("the server lists nodes", () => server.api.json("GET", "/v1/engine/nodes"));
       await checkResponses(server, Object.entries(expected.responses));
       await checkWorks(server, expected);
       assert.equal(readFormat(server), 3);
@@ -89,7 +89,7 @@ describe("an encrypted swarm stored by d1cff22", { timeout: 300_000 }, () => {
   it("is restored from its backup into a new cluster", async () => {
     await withArchive(["backup.snap"], async (server, expected) => {
       server.start();
-      await server.answers();
+      await server.waitForHttp();
       server.api.token = /KVORUM_HTTP_TOKEN=(\S+)/.exec(await cli(PROGRAM, server, "init", "--listen-addr", server.address))?.[1] ?? assert.fail();
       await cli(PROGRAM, server, "snapshot", "restore", join(server.folder, "backup.snap"));
       server.api.token = expected.managementToken;

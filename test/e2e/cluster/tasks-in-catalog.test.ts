@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { Api } from "../../support/api.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
-/** Serves; when it is asked to stop, it notes whether the catalog still names it. */
+/** An HTTP server that records, on SIGTERM, whether it is still in the catalog. */
 const SERVER = `
 const { writeFileSync } = require("node:fs");
 const { AGENT, NOTE, KVORUM_TASK_ID: own, PORT } = process.env;
@@ -31,7 +31,7 @@ describe("tasks of a service in the catalog", { timeout: 120_000 }, () => {
   let api: Api;
 
   before(async () => {
-    folder = scratchFolder("tasks-in-catalog");
+    folder = createTempDirectory("tasks-in-catalog");
     address = `${await freeLoopback()}.1`;
     const args = ["agent", "-dev", `-bind=${address}`, `-client=${address}`, "-dns-port=-1", "-engine=none"];
     agent = new RunningProgram({ command: PROGRAM, args, logFile: join(folder, "log") });
@@ -41,10 +41,10 @@ describe("tasks of a service in the catalog", { timeout: 120_000 }, () => {
   after(async () => {
     api.close();
     await agent.terminate();
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
-  it("are there with port, tags and health when they run, and gone before they are asked to stop", async () => {
+  it("are registered with port, tags and health while running, and deregistered before SIGTERM", async () => {
     const note = join(folder, "note");
     writeFileSync(join(folder, "server.js"), SERVER);
     const spec = {
@@ -60,9 +60,9 @@ describe("tasks of a service in the catalog", { timeout: 120_000 }, () => {
       },
       Mode: { Replicated: { Replicas: 1 } },
     };
-    const created = await api.ask("POST", "/v1/engine/services/create", { body: JSON.stringify(spec), headers: { "content-type": "application/json" } });
+    const created = await api.request("POST", "/v1/engine/services/create", { body: JSON.stringify(spec), headers: { "content-type": "application/json" } });
     assert.equal(created.status, 201, created.body.toString());
-    const [found] = await until("it is in the catalog", async () => {
+    const [found] = await until("the task is in the catalog", async () => {
       const all = (await api.json("GET", "/v1/health/service/shop?passing")) as readonly Instance[];
       return all.length === 1 && all;
     });
@@ -76,7 +76,7 @@ describe("tasks of a service in the catalog", { timeout: 120_000 }, () => {
     );
     assert.equal(await (await fetch(`http://${address}:${found.Service.Port}`)).text(), found.Service.ID);
 
-    await api.ask("DELETE", "/v1/engine/services/shop");
-    assert.deepEqual(JSON.parse(await until("it has been asked to stop", () => readFileSync(note, "utf8"))), []);
+    await api.request("DELETE", "/v1/engine/services/shop");
+    assert.deepEqual(JSON.parse(await until("the task has received SIGTERM", () => readFileSync(note, "utf8"))), []);
   });
 });

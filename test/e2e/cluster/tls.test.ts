@@ -8,16 +8,16 @@ import { createAgentAuthority, issueAgentCertificate } from "../../../src/lib/pk
 import { freeLoopback } from "../../support/addresses.ts";
 import { Cluster } from "../../support/cluster.ts";
 import { readTree } from "../../support/machine.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 import { Writers } from "./writers.ts";
 
 describe("TLS between agents", { timeout: 240_000 }, () => {
-  it("comes to a running cluster server by server, under writes; clients then get their certificates from the servers", async () => {
-    const folder = scratchFolder("tls");
-    const files = await certificatesIn(folder);
+  it("can be rolled out server by server under load, after which clients use auto_encrypt", async () => {
+    const folder = createTempDirectory("tls");
+    const files = await writeCertificates(folder);
     await using cluster = await Cluster.form({ servers: 3 });
     await using writers = new Writers(cluster, 4);
     const { cert_file: _, key_file: _k, ...authority } = files;
@@ -29,13 +29,13 @@ describe("TLS between agents", { timeout: 240_000 }, () => {
     ]) {
       for (const server of cluster.servers) {
         reconfigure(server, settings);
-        assert.equal((await server.api.ask("PUT", "/v1/agent/reload")).status, 200);
+        assert.equal((await server.api.request("PUT", "/v1/agent/reload")).status, 200);
         await writers.progress(10);
       }
     }
 
     const leader = await cluster.leader();
-    await until("the leader speaks TLS to both followers", async () => (await tlsConnections(leader)) >= 2);
+    await until("the leader uses TLS with both followers", async () => (await tlsConnections(leader)) >= 2);
     const [first] = cluster.servers;
     assert(first !== undefined);
     const client = new ServerProcess({
@@ -50,16 +50,16 @@ describe("TLS between agents", { timeout: 240_000 }, () => {
     await client.kill();
     await writers.stop();
     await writers.check();
-    assert.deepEqual([...writers.unsure.keys()], [], "no write was lost on the way");
-    removeFolder(folder);
+    assert.deepEqual([...writers.unsure.keys()], [], "no write failed during the rollout");
+    removeDirectory(folder);
   });
 });
 
 describe("auto_config", { timeout: 120_000 }, () => {
-  it("gives a client everything for a signed token, and lets it start again with that alone", async () => {
-    const folder = scratchFolder("auto-config");
+  it("configures a client from a signed token and persists the result for restarts", async () => {
+    const folder = createTempDirectory("auto-config");
     const network = await freeLoopback();
-    const { cert_file, key_file, ca_file } = await certificatesIn(folder);
+    const { cert_file, key_file, ca_file } = await writeCertificates(folder);
     const { publicKey, privateKey } = generateKeyPairSync("rsa", { modulusLength: 2048 });
     const tokenFile = join(folder, "jwt");
     writeFileSync(tokenFile, await new SignJWT({ node: "client" }).setProtectedHeader({ alg: "RS256" }).setIssuedAt().setExpirationTime("1h").sign(privateKey));
@@ -98,14 +98,14 @@ describe("auto_config", { timeout: 120_000 }, () => {
       },
     });
     const isHealthy = async (): Promise<boolean> => {
-      const { status, body } = await client.api.ask("GET", `/v1/health/node/client?token=${master}`);
+      const { status, body } = await client.api.request("GET", `/v1/health/node/client?token=${master}`);
       return status === 200 && body.includes('"passing"');
     };
     try {
       server.start();
       client.start();
       await until("the client is a member", isHealthy);
-      const { body } = await client.api.ask("GET", `/v1/acl/tokens?token=${master}`);
+      const { body } = await client.api.request("GET", `/v1/acl/tokens?token=${master}`);
       assert.equal(body.toString().split("Auto Config Token for Node").length, 2);
 
       await client.kill();
@@ -114,17 +114,17 @@ describe("auto_config", { timeout: 120_000 }, () => {
       for (const [path, content] of files) assert.ok(!content.includes(gossipKey) && !content.includes("PRIVATE KEY"), `${path} is plain text`);
       rmSync(tokenFile);
       client.start();
-      await until("it is one again, without the token", isHealthy);
+      await until("the client rejoins without the token", isHealthy);
     } finally {
       await client.kill();
       await server.kill();
-      removeFolder(folder);
+      removeDirectory(folder);
     }
   });
 });
 
-/** Writes an authority and a server's certificate as `kvorum tls` does; gives the settings that name them. */
-async function certificatesIn(folder: string): Promise<Readonly<Record<"ca_file" | "cert_file" | "key_file", string>>> {
+/** Writes a CA and a server certificate like `kvorum tls`, and returns the matching settings. */
+async function writeCertificates(folder: string): Promise<Readonly<Record<"ca_file" | "cert_file" | "key_file", string>>> {
   const now = Date.now() - 60_000;
   const authority = await createAgentAuthority({ days: 2, now, onlyFor: [] });
   const names = { commonName: "server.dc1.consul", dnsNames: ["server.dc1.consul", "localhost"], ipAddresses: ["127.0.0.1"] };
@@ -143,6 +143,6 @@ function reconfigure(server: ServerProcess, settings: Readonly<Record<string, un
 }
 
 async function tlsConnections(server: ServerProcess): Promise<number> {
-  const { body } = await server.api.ask("GET", "/v1/agent/metrics?format=prometheus");
+  const { body } = await server.api.request("GET", "/v1/agent/metrics?format=prometheus");
   return Number(/^\w*rpc_connections\{transport="tls"\} (\d+)/m.exec(body.toString())?.[1] ?? 0);
 }

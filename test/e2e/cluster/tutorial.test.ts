@@ -7,9 +7,9 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
-import { textOf } from "../../architecture/files.ts";
+import { readProjectFile } from "../../architecture/files.ts";
 import { freeLoopback } from "../../support/addresses.ts";
-import { isAlive, RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { isAlive, RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
@@ -86,10 +86,10 @@ class Host {
   }
 
   async #simulate(command: string): Promise<void> {
-    const { version } = JSON.parse(textOf("package.json")) as { readonly version: string };
+    const { version } = JSON.parse(readProjectFile("package.json")) as { readonly version: string };
     switch (command) {
       case `sudo apt install ./kvorum_${version}_amd64.deb nodejs curl`:
-        return writeFileSync(join(this.#configDir, "kvorum.hcl"), textOf("packaging/kvorum.hcl"));
+        return writeFileSync(join(this.#configDir, "kvorum.hcl"), readProjectFile("packaging/kvorum.hcl"));
       case "sudo systemctl enable --now kvorum":
       case "systemctl is-active kvorum":
         return await this.#boot();
@@ -120,8 +120,8 @@ class Host {
 }
 
 describe("the tutorial", { timeout: 340_000 }, () => {
-  const directory = scratchFolder("tutorial");
-  const sections = textOf("docs/tutorial.md").split(/^## /m);
+  const directory = createTempDirectory("tutorial");
+  const sections = readProjectFile("docs/tutorial.md").split(/^## /m);
   let hosts: readonly Host[] = [];
   let network = "";
   let initOutput = "";
@@ -157,7 +157,7 @@ describe("the tutorial", { timeout: 340_000 }, () => {
     // Leaving removes the tasks' files and firewall rules. It can fail after a failed step.
     await Promise.allSettled(hosts.map((host) => host.run("kvorum swarm leave --force")));
     await Promise.all(hosts.map((host) => host.powerOff()));
-    removeFolder(directory);
+    removeDirectory(directory);
   });
 
   for (const section of sections.filter((text) => text.includes("```sh"))) {

@@ -6,12 +6,12 @@ import { describe, it } from "node:test";
 import { Cluster } from "../../support/cluster.ts";
 import { findUnlockKey, readTree } from "../../support/machine.ts";
 import { oldProgram } from "../../support/old-builds.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import type { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 import { cli, readFormat, removeServices, waitUntilHealthy, withLogs } from "./upgrade-support.ts";
-import { content, Writers } from "./writers.ts";
+import { readAllKeys, Writers } from "./writers.ts";
 
 const SECRET = "correct-horse-battery-staple";
 const REPLICAS = 3;
@@ -58,7 +58,7 @@ class Swarm implements AsyncDisposable {
   /** Creates a cluster with TLS, gossip encryption, ACLs and locked disks. */
   async create(): Promise<void> {
     for (const server of this.servers) server.start();
-    for (const server of this.servers) await server.answers();
+    for (const server of this.servers) await server.waitForHttp();
     const output = await this.run("init", "--listen-addr", this.first.address);
     this.useToken(/KVORUM_HTTP_TOKEN=(\S+)/.exec(output)?.[1] ?? assert.fail(output));
     this.unlockKey = findUnlockKey(await this.run("swarm", "update", "--autolock"));
@@ -73,9 +73,9 @@ class Swarm implements AsyncDisposable {
   /** Starts a stopped manager, checks that it is locked, and unlocks it. */
   async startAndUnlock(server: ServerProcess): Promise<void> {
     server.start();
-    await until(`${server.name} is locked`, async () => (await server.api.ask("GET", "/v1/engine/info")).body.includes('"locked"'));
+    await until(`${server.name} is locked`, async () => (await server.api.request("GET", "/v1/engine/info")).body.includes('"locked"'));
     const body = JSON.stringify({ UnlockKey: this.unlockKey });
-    const response = await server.api.ask("POST", "/v1/engine/swarm/unlock", { body, timeoutMs: 90_000 });
+    const response = await server.api.request("POST", "/v1/engine/swarm/unlock", { body, timeoutMs: 90_000 });
     assert.equal(response.status, 200, response.body.toString());
   }
 
@@ -131,7 +131,7 @@ async function upgrade(swarm: Swarm, writers: Writers): Promise<void> {
     await swarm.startAndUnlock(server);
     await waitUntilHealthy(swarm.cluster);
   }
-  await until("the data format rises", () => swarm.servers.every((server) => readFormat(server) === 3));
+  await until("the data format is upgraded", () => swarm.servers.every((server) => readFormat(server) === 3));
   await swarm.waitUntilReady();
 }
 
@@ -169,7 +169,7 @@ async function readContents(swarm: Swarm): Promise<object> {
     (await swarm.read<readonly { readonly ID: string; readonly Spec: object }[]>(`engine/${kind}`)).map(({ ID, Spec }) => ({ ID, Spec }));
   const node = await swarm.read<{ readonly Spec: { readonly Labels: object } }>("engine/nodes/h2");
   return {
-    keys: await content(swarm.first, "consistent"),
+    keys: await readAllKeys(swarm.first, "consistent"),
     services: await specs("services"),
     secrets: await specs("secrets"),
     policies: await swarm.read("acl/policies"),
@@ -184,7 +184,7 @@ async function checkWorks(swarm: Swarm, appToken: string): Promise<void> {
   await until("the nodes register their tasks", async () => (await swarm.read<readonly unknown[]>("health/service/web?passing")).length === REPLICAS);
   for (const { api, dataFolder } of swarm.servers) {
     const status = async (method: string, key: string, token: string): Promise<number> =>
-      (await api.askLeader(method, `/v1/kv/${key}`, { headers: { "X-Consul-Token": token } })).status;
+      (await api.requestWithRetry(method, `/v1/kv/${key}`, { headers: { "X-Consul-Token": token } })).status;
     assert.deepEqual(
       [await status("DELETE", "app/key", appToken), await status("DELETE", "other", appToken), await status("GET", "app/key", "")],
       [200, 403, 403],
@@ -198,8 +198,8 @@ describe("a secure, encrypted cluster of the previous release", () => {
   it("is upgraded under load, rotates its keys, and is restored onto new machines", { timeout: 350_000 }, async (t) => {
     const old = await oldProgram(t, "d1cff22");
     if (old === undefined) return;
-    const directory = scratchFolder("backup");
-    t.after(() => removeFolder(directory));
+    const directory = createTempDirectory("backup");
+    t.after(() => removeDirectory(directory));
     const backup = join(directory, "backup.snap");
     let [managementToken, appToken, expected] = ["", "", {}];
 

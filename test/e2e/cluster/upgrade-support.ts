@@ -48,7 +48,7 @@ export async function transferLeadership(cluster: Cluster, target: ServerProcess
   await until(`${target.name} leads`, async () => {
     const leader = await cluster.leader();
     if (leader === target) return true;
-    await leader.api.ask("PUT", `/v1/operator/kvorum/transfer-leader?id=${id}`);
+    await leader.api.request("PUT", `/v1/operator/kvorum/transfer-leader?id=${id}`);
     return false;
   });
 }
@@ -60,7 +60,7 @@ export async function transferLeadership(cluster: Cluster, target: ServerProcess
 export async function removeServices({ api }: ServerProcess): Promise<void> {
   type Task = { readonly ServiceID: string; readonly Status: { readonly State: string; readonly ContainerStatus?: { readonly PID: number } } };
   const tasks = (await api.json("GET", "/v1/engine/tasks").catch(() => [])) as readonly Task[];
-  for (const id of new Set(tasks.map(({ ServiceID }) => ServiceID))) await api.askLeader("DELETE", `/v1/engine/services/${id}`);
+  for (const id of new Set(tasks.map(({ ServiceID }) => ServiceID))) await api.requestWithRetry("DELETE", `/v1/engine/services/${id}`);
   const pids = tasks.flatMap(({ Status }) => (Status.State === "running" && Status.ContainerStatus?.PID ? [Status.ContainerStatus.PID] : []));
   await until("the tasks exit", () => !pids.some(isAlive));
 }

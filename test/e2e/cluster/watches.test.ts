@@ -3,7 +3,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
@@ -11,11 +11,11 @@ import { until } from "../../support/until.ts";
 describe("an agent's watches", { timeout: 400_000 }, () => {
   let folder = "";
   let server: ServerProcess;
-  const noting = (name: string): readonly string[] => ["sh", "-c", `echo $CONSUL_INDEX $(cat) >> ${join(folder, name)}`];
-  const noted = (name: string): string => (existsSync(join(folder, name)) ? readFileSync(join(folder, name), "utf8") : "");
+  const recordingHandler = (name: string): readonly string[] => ["sh", "-c", `echo $CONSUL_INDEX $(cat) >> ${join(folder, name)}`];
+  const readRecorded = (name: string): string => (existsSync(join(folder, name)) ? readFileSync(join(folder, name), "utf8") : "");
 
   before(async () => {
-    folder = scratchFolder("watching");
+    folder = createTempDirectory("watching");
     server = new ServerProcess({
       program: PROGRAM,
       name: "watching",
@@ -24,9 +24,9 @@ describe("an agent's watches", { timeout: 400_000 }, () => {
       flags: ["-bootstrap-expect=1"],
       config: {
         watches: [
-          { type: "key", key: "limit", args: noting("key") },
-          { type: "service", service: "web", passingonly: true, args: noting("service") },
-          { type: "event", name: "deploy", args: noting("event") },
+          { type: "key", key: "limit", args: recordingHandler("key") },
+          { type: "service", service: "web", passingonly: true, args: recordingHandler("service") },
+          { type: "event", name: "deploy", args: recordingHandler("event") },
         ],
       },
     });
@@ -35,42 +35,42 @@ describe("an agent's watches", { timeout: 400_000 }, () => {
   });
   after(async () => {
     await server.kill();
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
-  it("tell keys, services and events to their handlers, once each, and nothing anew after a restart", async () => {
-    await until("the first state is told", () => noted("key") !== "" && noted("service") !== "");
-    await server.api.ask("PUT", "/v1/kv/limit", { body: "10" });
-    await server.api.ask("PUT", "/v1/agent/service/register", { body: JSON.stringify({ Name: "web", Port: 80 }) });
-    await server.api.ask("PUT", "/v1/event/fire/deploy", { body: "v2" });
-    await until("all is told", () => noted("key").includes('"MTA="') && noted("service").includes('"Port":80') && noted("event").includes('"djI="'));
+  it("invoke handlers once per key, service or event change, and not again after a restart", async () => {
+    await until("the handlers have received the initial state", () => readRecorded("key") !== "" && readRecorded("service") !== "");
+    await server.api.request("PUT", "/v1/kv/limit", { body: "10" });
+    await server.api.request("PUT", "/v1/agent/service/register", { body: JSON.stringify({ Name: "web", Port: 80 }) });
+    await server.api.request("PUT", "/v1/event/fire/deploy", { body: "v2" });
+    await until("the handlers have received all changes", () => readRecorded("key").includes('"MTA="') && readRecorded("service").includes('"Port":80') && readRecorded("event").includes('"djI="'));
     await server.stop();
     server.start();
     await until("a leader again", async () => (await server.api.leader()) !== "");
-    await server.api.ask("PUT", "/v1/kv/limit", { body: "11" });
-    await until("the change is told", () => noted("key").includes('"MTE="'));
+    await server.api.request("PUT", "/v1/kv/limit", { body: "11" });
+    await until("the handler has received the change", () => readRecorded("key").includes('"MTE="'));
 
     assert.deepEqual(
-      noted("key")
+      readRecorded("key")
         .trim()
         .split("\n")
         .map((line) => /"Value":"(\w+=?)"|null/.exec(line)?.[1] ?? "null"),
       ["null", "MTA=", "MTE="],
     );
-    assert.match(noted("key"), /^\d+ null\n\d+ \{"Key":"limit","CreateIndex":\d+,"ModifyIndex":\d+,"LockIndex":0,"Flags":0,"Value":"MTA=","Session":""\}\n/);
-    assert.equal(noted("event").trim().split("\n").length, 1);
+    assert.match(readRecorded("key"), /^\d+ null\n\d+ \{"Key":"limit","CreateIndex":\d+,"ModifyIndex":\d+,"LockIndex":0,"Flags":0,"Value":"MTA=","Session":""\}\n/);
+    assert.equal(readRecorded("event").trim().split("\n").length, 1);
   });
 
-  it("follow a reload, and stay as they are when the new configuration is at fault", async () => {
+  it("are replaced on reload unless the new configuration is invalid", async () => {
     const file = join(folder, "config.json");
     const config = JSON.parse(readFileSync(file, "utf8")) as Record<string, unknown>;
     writeFileSync(file, JSON.stringify({ ...config, watches: [{ type: "bogus", args: ["true"] }] }));
-    const refused = await server.api.ask("PUT", "/v1/agent/reload");
-    writeFileSync(file, JSON.stringify({ ...config, watches: [{ type: "keyprefix", prefix: "lim", args: noting("prefix") }] }));
-    const taken = await server.api.ask("PUT", "/v1/agent/reload");
-    await until("the new one has begun", () => noted("prefix") !== "");
+    const refused = await server.api.request("PUT", "/v1/agent/reload");
+    writeFileSync(file, JSON.stringify({ ...config, watches: [{ type: "keyprefix", prefix: "lim", args: recordingHandler("prefix") }] }));
+    const accepted = await server.api.request("PUT", "/v1/agent/reload");
+    await until("the new watch has fired", () => readRecorded("prefix") !== "");
 
-    assert.deepEqual([refused.status, taken.status], [500, 200]);
+    assert.deepEqual([refused.status, accepted.status], [500, 200]);
     assert.match(refused.body.toString(), /Unsupported watch type: bogus/);
   });
 });

@@ -6,18 +6,20 @@ import { sleep, until } from "../../support/until.ts";
 
 interface Client {
   readonly counterKey: string;
-  /** The last value whose write was acknowledged, and the last that was sent at all: the truth is between them. */
+  /**
+   * The last acknowledged value and the last sent value. The stored value must lie between them.
+   */
   acked: number;
   sent: number;
 }
 
 /**
- * Clients that write without pause while a cluster is tormented, and remember what was acknowledged: each writes keys that are never
- * written again, and a counter of its own. Each goes to any server that runs, and to another when it gets no answer.
+ * Clients that write continuously during fault injection and record which writes were acknowledged.
+ * Each client writes unique keys and its own counter, rotating through the running servers.
  */
 export class Writers implements AsyncDisposable {
   readonly acked = new Map<string, string>();
-  /** Writes whose outcome nobody knows. */
+  /** Writes with an unknown outcome. */
   readonly unsure = new Map<string, string>();
   readonly #clients: readonly Client[];
   readonly #cluster: Cluster;
@@ -25,7 +27,7 @@ export class Writers implements AsyncDisposable {
   #running = true;
   readonly #done: Promise<void>;
 
-  /** `pauseMs`: how long each client rests between writes. */
+  /** `pauseMs` is the delay between a client's writes. */
   constructor(cluster: Cluster, count: number, pauseMs = 0) {
     this.#pauseMs = pauseMs;
     this.#cluster = cluster;
@@ -44,16 +46,16 @@ export class Writers implements AsyncDisposable {
       const value = `${at}.${n} ${"x".repeat(n % 300)}`;
       client.sent = n;
       this.unsure.set(key, value);
-      if (await wrote(server.api, key, value)) {
+      if (await tryWrite(server.api, key, value)) {
         this.unsure.delete(key);
         this.acked.set(key, value);
-        if (await wrote(server.api, client.counterKey, String(n))) client.acked = n;
+        if (await tryWrite(server.api, client.counterKey, String(n))) client.acked = n;
       } else await sleep(10);
       if (this.#pauseMs > 0) await sleep(this.#pauseMs);
     }
   }
 
-  /** Resolves when `count` more writes have been acknowledged from now on. */
+  /** Resolves once `count` more writes have been acknowledged. */
   async progress(count: number, timeoutMs = 90_000): Promise<void> {
     const goal = this.acked.size + count;
     await until(`${count} more writes`, () => this.acked.size >= goal, timeoutMs, 20);
@@ -69,35 +71,36 @@ export class Writers implements AsyncDisposable {
   }
 
   /**
-   * What must be true afterwards: every acknowledged write is there, nothing is there that nobody wrote, no counter went back, and
-   * every running server says the same.
+   * Asserts that every acknowledged write is present, no unexpected key exists, no counter went
+   * backwards, and all running servers agree.
    */
   async check(): Promise<void> {
     const leader = await this.#cluster.leader();
-    const truth = await content(leader, "consistent");
-    const lost = [...this.acked].filter(([key, value]) => truth.get(key) !== value).map(([key]) => key);
-    assert.deepEqual(lost, [], "acknowledged writes that are lost");
-    const invented = [...truth].filter(([key, value]) => key.startsWith("once/") && this.acked.get(key) !== value && this.unsure.get(key) !== value);
-    assert.deepEqual(invented, [], "keys that nobody wrote like this");
+    const stored = await readAllKeys(leader, "consistent");
+    const lost = [...this.acked].filter(([key, value]) => stored.get(key) !== value).map(([key]) => key);
+    assert.deepEqual(lost, [], "acknowledged writes were lost");
+    const unexpected = [...stored].filter(([key, value]) => key.startsWith("once/") && this.acked.get(key) !== value && this.unsure.get(key) !== value);
+    assert.deepEqual(unexpected, [], "found values that were never written");
     for (const { counterKey, acked, sent } of this.#clients) {
-      const found = Number(truth.get(counterKey) ?? 0);
+      const found = Number(stored.get(counterKey) ?? 0);
       assert(found >= acked && found <= sent, `${counterKey} is ${found}, last acknowledged ${acked}, last sent ${sent}`);
     }
     for (const server of this.#cluster.running) {
-      let strange: readonly string[] = [];
+      let differingKeys: readonly string[] = [];
       const same = async (): Promise<boolean> => {
-        strange = difference(await content(leader, "consistent"), await content(server, "stale"));
-        return strange.length === 0;
+        differingKeys = difference(await readAllKeys(leader, "consistent"), await readAllKeys(server, "stale"));
+        return differingKeys.length === 0;
       };
-      await until(`${server.name} has caught up`, same, 60_000, 100).catch(() => undefined); // what is strange is told just below
-      assert.deepEqual(strange, [], `${server.name} serves another truth`);
+      // the assertion below reports the differences
+      await until(`${server.name} has caught up`, same, 60_000, 100).catch(() => undefined);
+      assert.deepEqual(differingKeys, [], `${server.name} diverges from the leader`);
     }
   }
 }
 
-/** Every key with its value, as one server tells it. */
-export async function content(server: ServerProcess, mode: "stale" | "consistent"): Promise<ReadonlyMap<string, string>> {
-  const answer = await server.api.askLeader("GET", `/v1/kv/?recurse&${mode}`, { timeoutMs: 60_000 });
+/** Reads all keys and values from one server. */
+export async function readAllKeys(server: ServerProcess, mode: "stale" | "consistent"): Promise<ReadonlyMap<string, string>> {
+  const answer = await server.api.requestWithRetry("GET", `/v1/kv/?recurse&${mode}`, { timeoutMs: 60_000 });
   assert.equal(answer.status, 200, answer.body.toString());
   const entries = JSON.parse(answer.body.toString()) as readonly { readonly Key: string; readonly Value: string | null }[];
   return new Map(entries.map(({ Key, Value }) => [Key, Buffer.from(Value ?? "", "base64").toString()]));
@@ -107,11 +110,11 @@ function difference(one: ReadonlyMap<string, string>, other: ReadonlyMap<string,
   return [...new Set([...one.keys(), ...other.keys()])].filter((key) => one.get(key) !== other.get(key));
 }
 
-async function wrote(api: Api, key: string, value: string): Promise<boolean> {
+async function tryWrite(api: Api, key: string, value: string): Promise<boolean> {
   try {
-    const answer = await api.ask("PUT", `/v1/kv/${key}`, { body: value, timeoutMs: 15_000 });
+    const answer = await api.request("PUT", `/v1/kv/${key}`, { body: value, timeoutMs: 15_000 });
     return answer.status === 200 && answer.body.toString().trim() === "true";
   } catch {
-    return false; // no answer: the write may or may not have happened
+    return false; // no response: the write may or may not have been applied
   }
 }

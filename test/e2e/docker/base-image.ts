@@ -2,12 +2,12 @@ import { execFileSync, spawnSync } from "node:child_process";
 import { copyFileSync, existsSync, mkdirSync, realpathSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
-/** What the Dockerfile installs, and what its commands and Node need. */
+/** Packages that the Dockerfile installs or that its commands and Node depend on. */
 const PACKAGES = ["apt", "mawk", "passwd", "ca-certificates", "curl", "jq", "tini", "libstdc++6"];
-/** Nobody in the tests reads these. */
-const LEFT_OUT = /^\/usr\/share\/(doc|man|info|locale|lintian|bash-completion)\//;
+/** Paths that the tests do not need. */
+const EXCLUDED_PATHS = /^\/usr\/share\/(doc|man|info|locale|lintian|bash-completion)\//;
 
-/** What this machine lacks to make the base image; `undefined` when nothing. */
+/** Returns the missing prerequisite for building the base image, or `undefined`. */
 export function missingForBaseImage(): string | undefined {
   if (!existsSync("/usr/bin/dpkg-query")) return "Debian, for a base image";
   const absent = PACKAGES.find((name) => spawnSync("dpkg-query", ["-W", name]).status !== 0);
@@ -15,12 +15,12 @@ export function missingForBaseImage(): string | undefined {
 }
 
 /**
- * Makes an archive for `docker import` of a small Debian with Node, as the image's base is, out of what this machine has installed. Its apt knows the packages,
- * and no archive to get others from.
+ * Builds a `docker import` archive of a minimal Debian with Node from locally installed packages,
+ * as a substitute for the real base image. Its apt knows the installed packages but has no sources.
  */
-export function baseImageArchive(folder: string): string {
+export function buildBaseImageArchive(folder: string): string {
   const root = join(folder, "root");
-  putDebian(root, PACKAGES);
+  installDebianRoot(root, PACKAGES);
   mkdirSync(join(root, "usr/local/bin"), { recursive: true });
   copyFileSync(process.execPath, join(root, "usr/local/bin/node"));
   const archive = join(folder, "base.tar");
@@ -28,15 +28,19 @@ export function baseImageArchive(folder: string): string {
   return archive;
 }
 
-/** Puts a small Debian into the folder `root`, out of what this machine has installed: the essential packages and `packages` with all they depend on. */
-export function putDebian(root: string, packages: readonly string[]): void {
+/**
+ * Copies a minimal Debian into `root` from locally installed packages: the essential ones,
+ * `packages` and their dependencies.
+ */
+export function installDebianRoot(root: string, packages: readonly string[]): void {
   mkdirSync(root, { recursive: true });
-  const names = closureOf(packages);
+  const names = resolveDependencies(packages);
   const files = execFileSync("dpkg-query", ["-L", ...names], { encoding: "utf8", maxBuffer: 1 << 26 })
     .split("\n")
-    .filter((path) => path.startsWith("/") && path !== "/." && !LEFT_OUT.test(path) && existsSync(path))
+    .filter((path) => path.startsWith("/") && path !== "/." && !EXCLUDED_PATHS.test(path) && existsSync(path))
     .map((path) => join(realpathSync(dirname(path)), path.slice(dirname(path).length)));
-  const links = ["/bin", "/sbin", "/lib", "/lib64"]; // to folders below /usr, before what is in them
+  // symlinks into /usr, listed before the files under them
+  const links = ["/bin", "/sbin", "/lib", "/lib64"];
   const list = [...new Set([...links, ...files, "/etc/ssl/certs/ca-certificates.crt", "/etc/ld.so.cache"])].join("\n");
   execFileSync("sh", ["-c", 'tar -C / --no-recursion -cf - -T - 2>/dev/null | tar -C "$0" -xf -', root], { input: list });
 
@@ -44,8 +48,8 @@ export function putDebian(root: string, packages: readonly string[]): void {
   writeFileSync(join(root, "var/lib/dpkg/status"), execFileSync("dpkg-query", ["-s", ...names], { maxBuffer: 1 << 26 }));
 }
 
-/** Installed packages that these and the essential ones need, and they themselves. */
-function closureOf(names: readonly string[]): readonly string[] {
+/** Returns the given and the essential packages with their installed transitive dependencies. */
+function resolveDependencies(names: readonly string[]): readonly string[] {
   const format = ["db:Status-Abbrev", "Essential", "Package"].map((field) => `$\{${field}}`).join(" ");
   const known = execFileSync("dpkg-query", ["-W", "-f", `${format}\n`], { encoding: "utf8", maxBuffer: 1 << 26 });
   const installed = new Map([...known.matchAll(/^ii +(yes|no) (\S+)$/gm)].map(([, essential, name = ""]) => [name, essential === "yes"]));

@@ -4,15 +4,15 @@ import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
-import { busyboxArchive, Daemon, missingForDocker } from "./daemon.ts";
+import { buildBusyboxArchive, Daemon, missingForDocker } from "./daemon.ts";
 
 const missing = missingForDocker();
 
-interface Seen {
+interface CheckResult {
   readonly Status: string;
   readonly Output: string;
 }
@@ -22,13 +22,13 @@ function check(id: string, container: string, command: readonly string[], more: 
   return { ID: id, Name: id, DockerContainerID: container, Args: command, Interval: "1s", Timeout: "10s", Status: "critical", ...more };
 }
 
-describe("checks within containers of a real Docker daemon", { timeout: 120_000 }, () => {
-  it("go by the exit code, keep the output, and are critical without their container", async (t: TestContext) => {
+describe("Docker checks against a real daemon", { timeout: 120_000 }, () => {
+  it("map exit codes to statuses, capture output and turn critical when the container is missing", async (t: TestContext) => {
     if (missing !== undefined) {
-      cannotRun(t, `${missing} (checks within containers)`);
+      cannotRun(t, `${missing} (Docker checks)`);
       return;
     }
-    const folder = scratchFolder("d");
+    const folder = createTempDirectory("d");
     using network = new Network(1);
     const [place] = network.hosts;
     assert(place !== undefined);
@@ -46,21 +46,21 @@ describe("checks within containers of a real Docker daemon", { timeout: 120_000 
     await using daemon = new Daemon({ ...place, name: "h1", folder: join(folder, "h1"), store: `${place.address}:8500` });
     try {
       agent.start();
-      await until("it takes writes", () => agent.api.put("ready", "yes"));
+      await until("the agent accepts writes", () => agent.api.put("ready", "yes"));
       await daemon.start();
       const image = join(folder, "busybox.tar");
-      await busyboxArchive(image);
+      await buildBusyboxArchive(image);
       await daemon.docker("import", "-c", 'CMD ["sh"]', image, "busybox:latest");
       await daemon.docker("run", "-d", "--name", "box", "--net", "none", "busybox", "sleep", "3600");
 
-      const seen = async (id: string): Promise<Seen> => {
-        const all = (await agent.api.json("GET", "/v1/agent/checks")) as Readonly<Record<string, Seen>>;
+      const getResult = async (id: string): Promise<CheckResult> => {
+        const all = (await agent.api.json("GET", "/v1/agent/checks")) as Readonly<Record<string, CheckResult>>;
         const found = all[id];
-        assert(found !== undefined && found.Output !== "", `${id} has been looked at`);
+        assert(found !== undefined && found.Output !== "", `${id} has run`);
         return found;
       };
       const register = async (definition: object): Promise<void> => {
-        const { status, body } = await agent.api.ask("PUT", "/v1/agent/check/register", { body: JSON.stringify(definition) });
+        const { status, body } = await agent.api.request("PUT", "/v1/agent/check/register", { body: JSON.stringify(definition) });
         assert.equal(status, 200, body.toString());
       };
       await register(check("well", "box", ["sh", "-c", "hostname; sleep 0"]));
@@ -69,23 +69,23 @@ describe("checks within containers of a real Docker daemon", { timeout: 120_000 
       await register(check("nowhere", "nobody", ["hostname"]));
       await register(check("long", "box", ["sh", "-c", "for i in 1 2 3 4 5 6 7 8 9; do hostname; done"], { OutputMaxSize: 20 }));
 
-      const well = await until("it is well", async () => ((await seen("well")).Status === "passing" ? seen("well") : undefined));
-      assert.match(well.Output, /^[0-9a-f]{12}\n$/, "the container's own name");
-      const warned = await until("it is warned", async () => ((await seen("warned")).Status === "warning" ? seen("warned") : undefined));
-      assert.equal(warned.Output, well.Output);
-      assert.deepEqual(await until("it is ill", () => seen("ill")), { ...(await seen("ill")), Status: "critical", Output: well.Output });
-      const nowhere = await until("there is no such container", () => seen("nowhere"));
+      const passing = await until("the check is passing", async () => ((await getResult("well")).Status === "passing" ? getResult("well") : undefined));
+      assert.match(passing.Output, /^[0-9a-f]{12}\n$/, "the output is the container's hostname");
+      const warned = await until("the check is warning", async () => ((await getResult("warned")).Status === "warning" ? getResult("warned") : undefined));
+      assert.equal(warned.Output, passing.Output);
+      assert.deepEqual(await until("the failing check has run", () => getResult("ill")), { ...(await getResult("ill")), Status: "critical", Output: passing.Output });
+      const nowhere = await until("the check of a missing container has run", () => getResult("nowhere"));
       assert.equal(nowhere.Status, "critical");
       assert.match(nowhere.Output, /create exec failed for container nobody: .*404.*No such container: nobody/);
-      const long = await until("the end of a long output is kept", () => seen("long"));
+      const long = await until("the check with long output has run", () => getResult("long"));
       assert.match(long.Output, /^Captured 20 of 117 bytes\n\.\.\.\n[0-9a-f]{6}\n[0-9a-f]{12}\n$/);
 
       await daemon.docker("rm", "-f", "box");
-      const gone = await until("it is noticed that the container is gone", async () => ((await seen("well")).Status === "critical" ? seen("well") : undefined));
+      const gone = await until("the check detects the removed container", async () => ((await getResult("well")).Status === "critical" ? getResult("well") : undefined));
       assert.match(gone.Output, /No such container: box|is not running/);
     } finally {
       await agent.kill();
-      removeFolder(folder);
+      removeDirectory(folder);
     }
   });
 });

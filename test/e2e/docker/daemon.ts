@@ -4,43 +4,50 @@ import { copyFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { missingForNetworks } from "../../support/network.ts";
+import { findMissingNetworkRequirement } from "../../support/network.ts";
 import { RunningProgram } from "../../support/processes.ts";
-import { peer } from "../../support/programs.ts";
+import { findPeerProgram } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
 const DOCKERD = "usr/sbin/dockerd";
 const DOCKER = "usr/bin/docker";
 const BUSYBOX = "/bin/busybox";
-/** One command may take so long: ten containers that start at once on a slow machine. */
-const DOCKER_MS = 120_000;
-/** Those of busybox's programs that the tests call inside containers. */
+/**
+ * Timeout of one docker command. Allows for ten containers starting concurrently on a slow machine.
+ */
+const DOCKER_TIMEOUT_MS = 120_000;
+/** The busybox applets that tests run inside containers. */
 const APPLETS = ["sh", "sleep", "ping", "nslookup", "hostname", "cat", "stat", "id", "test", "rm"];
 
-/** What this machine lacks to run Docker daemons with a cluster store; `undefined` when nothing. */
+/**
+ * Returns the missing prerequisite for running Docker daemons with a cluster store, or `undefined`.
+ */
 export function missingForDocker(): string | undefined {
-  const network = missingForNetworks();
+  const network = findMissingNetworkRequirement();
   if (network !== undefined) return network;
-  if (peer(DOCKERD) === undefined || peer(DOCKER) === undefined) return "dockerd 20.10.5, the last with --cluster-store";
+  if (findPeerProgram(DOCKERD) === undefined || findPeerProgram(DOCKER) === undefined) return "dockerd 20.10.5, the last version with --cluster-store";
   for (const path of ["/usr/bin/containerd", "/usr/sbin/runc"]) if (!existsSync(path)) return `${path}, for dockerd`;
   return existsSync(BUSYBOX) ? undefined : "busybox-static, for an image";
 }
 
-/** What this machine lacks to run an engine of any version; `undefined` when nothing. */
+/** Returns the missing prerequisite for running any Docker Engine, or `undefined`. */
 export function missingForEngine(): string | undefined {
-  const network = missingForNetworks();
+  const network = findMissingNetworkRequirement();
   if (network !== undefined) return network;
   if (!existsSync(engineProgram())) return "dockerd";
   return existsSync(BUSYBOX) ? undefined : "busybox-static, for an image";
 }
 
 export function engineProgram(): string {
-  return peer(DOCKERD) ?? `/${DOCKERD}`;
+  return findPeerProgram(DOCKERD) ?? `/${DOCKERD}`;
 }
 
-/** Runs the docker command against an engine, as `DOCKER_HOST` has it; its output without the last line end. Fails with what it said on a bad exit. */
+/**
+ * Runs the docker CLI against `host` (in `DOCKER_HOST` format) and returns its trimmed output.
+ * Throws on a non-zero exit code.
+ */
 export async function docker(host: string, args: readonly string[]): Promise<string> {
-  const { stdout } = await promisify(execFile)(peer(DOCKER) ?? `/${DOCKER}`, ["-H", host, ...args], { encoding: "utf8", timeout: DOCKER_MS });
+  const { stdout } = await promisify(execFile)(findPeerProgram(DOCKER) ?? `/${DOCKER}`, ["-H", host, ...args], { encoding: "utf8", timeout: DOCKER_TIMEOUT_MS });
   return stdout.trimEnd();
 }
 
@@ -48,17 +55,17 @@ export interface DaemonOptions {
   readonly name: string;
   readonly address: string;
   readonly namespace: string;
-  /** Holds all the daemon has; its path should be short, since sockets are below it. */
+  /** The daemon's state directory. Keep the path short, because it contains Unix sockets. */
   readonly folder: string;
-  /** `ip:port` of the cluster store. Without one, containers are on a bridge of their own. */
+  /** `ip:port` of the cluster store. Without one, containers use a local bridge. */
   readonly store?: string;
-  /** `ip/mask` of registries that are asked without TLS. */
+  /** CIDR of registries that are accessed without TLS. */
   readonly plainRegistries?: string;
 }
 
 /**
- * A Docker daemon on a host of its own: namespaces for network, mounts, processes and host name. The first process of its process
- * namespace is the daemon itself, so when it ends everything ends that it started: containers, shims, mounts.
+ * A Docker daemon in its own network, mount, PID and UTS namespaces. The daemon is PID 1, so its
+ * containers, shims and mounts go away when it exits.
  */
 export class Daemon implements AsyncDisposable {
   readonly name: string;
@@ -73,7 +80,7 @@ export class Daemon implements AsyncDisposable {
     mkdirSync(options.folder, { recursive: true });
   }
 
-  /** Starts it and waits until it answers. */
+  /** Starts the daemon and waits until it responds. */
   async start(): Promise<void> {
     const { folder, name, namespace, store, address, plainRegistries } = this.#options;
     rmSync(join(folder, "x"), { recursive: true, force: true });
@@ -89,18 +96,19 @@ export class Daemon implements AsyncDisposable {
       args: ["--mount", "--pid", "--uts", "--fork", "--mount-proc", "--kill-child=KILL", "sh", "-c", prepare, name, join(folder, "x.pid"), ...daemon],
       logFile: join(folder, "log"),
       namespace,
-      // The overlay driver's mode for old kernels: without it this build now and then dials the store from a container's namespace.
+      // Use the overlay driver's mode for old kernels. Without it, this build sometimes dials the
+      // store from a container's namespace.
       env: { _OVERLAY_HOST_MODE: "1" },
     });
-    await until(`${name} answers`, async () => (await this.docker("version", "--format", "{{.Server.Version}}")) !== "", 120_000, 100);
+    await until(`${name} responds`, async () => (await this.docker("version", "--format", "{{.Server.Version}}")) !== "", 120_000, 100);
   }
 
-  /** Ends it as a power cut does, and what it has started with it. */
+  /** Kills the daemon and everything it started, simulating a power failure. */
   async kill(): Promise<void> {
     await this.#program?.kill();
   }
 
-  /** As `DOCKER_HOST` has it. */
+  /** The daemon's address in `DOCKER_HOST` format. */
   get host(): string {
     return `unix://${this.socket}`;
   }
@@ -121,16 +129,19 @@ export class Daemon implements AsyncDisposable {
     return (await this.docker("network", "ls", "--format", "{{.Name}}")).split("\n");
   }
 
-  /** Makes an overlay network, however often the daemon has to be asked: what failed halfway may have made it all the same. */
-  async overlay(name: string, subnet: string): Promise<void> {
-    await until(`network ${name} is made`, async () => {
+  /** Creates an overlay network with retries. A failed attempt may still have created it. */
+  async createOverlay(name: string, subnet: string): Promise<void> {
+    await until(`network ${name} is created`, async () => {
       if (!(await this.networks()).includes(name)) await this.docker("network", "create", "-d", "overlay", "--subnet", subnet, name);
       return true;
     });
   }
 
-  /** Starts a container that sleeps, on a network, and gives its address there. What is left of an attempt that failed goes away before the next. */
-  async container(name: string, network: string): Promise<string> {
+  /**
+   * Starts an idle container on a network and returns its IP address. Cleans up failed attempts
+   * before retrying.
+   */
+  async startContainer(name: string, network: string): Promise<string> {
     await until(
       `container ${name} starts`,
       async () => {
@@ -157,12 +168,13 @@ export class Daemon implements AsyncDisposable {
   }
 }
 
-/** Takes away what an engine that has ended was given as `--cgroup-parent`. */
+/** Removes the `--cgroup-parent` cgroups of an engine that has exited. */
 export async function removeCgroups(parent: string): Promise<void> {
   const mounts = "/sys/fs/cgroup";
   for (const path of [mounts, ...readdirSync(mounts).map((name) => join(mounts, name))]) {
     const own = join(path, parent);
-    if (existsSync(own)) await until("its cgroup is empty", () => removeCgroup(own), 5_000).catch(() => undefined); // an empty folder left behind harms nobody
+    // a leftover empty cgroup is harmless
+    if (existsSync(own)) await until("the cgroup is empty", () => removeCgroup(own), 5_000).catch(() => undefined);
   }
 }
 
@@ -174,8 +186,8 @@ function storeOptions(store: string | undefined, address: string): readonly stri
   ];
 }
 
-/** Makes an image archive of nothing but busybox; `docker import` takes it. */
-export async function busyboxArchive(target: string): Promise<void> {
+/** Builds a `docker import` archive that contains only busybox. */
+export async function buildBusyboxArchive(target: string): Promise<void> {
   const folder = mkdtempSync(join(tmpdir(), "kv-image-"));
   mkdirSync(join(folder, "bin"));
   mkdirSync(join(folder, "tmp"));

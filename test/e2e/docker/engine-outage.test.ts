@@ -4,17 +4,17 @@ import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
-import { busyboxArchive, missingForEngine } from "./daemon.ts";
+import { buildBusyboxArchive, missingForEngine } from "./daemon.ts";
 import { Host } from "./host.ts";
 
 const missing = missingForEngine();
 const IDLE = ["busybox:1", "sh", "-c", "trap 'exit 0' TERM; sleep 1000 & wait"];
 
 describe("a worker with a real engine", { timeout: 400_000 }, () => {
-  const folder = scratchFolder("o");
+  const folder = createTempDirectory("o");
   let network: Network | undefined;
   let isFrozen = false;
   let hosts: readonly Host[] = [];
@@ -32,7 +32,7 @@ describe("a worker with a real engine", { timeout: 400_000 }, () => {
     await worker.docker("swarm", "join", "--listen-addr", worker.address, "--token", token, `${manager.address}:2377`);
   }
 
-  function real(title: string, run: () => Promise<void>): void {
+  function engineTest(title: string, run: () => Promise<void>): void {
     it(title, async (t: TestContext) => (missing === undefined ? run() : cannotRun(t, `${missing} (engine outages)`)));
   }
 
@@ -42,7 +42,7 @@ describe("a worker with a real engine", { timeout: 400_000 }, () => {
     hosts = network.hosts.map((host, at) => new Host({ ...host, name: `h${at + 1}`, folder: join(folder, String(at + 1)) }));
     [manager, worker] = hosts as [Host, Host];
     const image = join(folder, "busybox.tar");
-    await busyboxArchive(image);
+    await buildBusyboxArchive(image);
     await Promise.all(hosts.map((host) => host.start().then(() => host.engine("import", image, "busybox:1"))));
     await manager.docker("swarm", "init", "--listen-addr", manager.address);
     await joinWorker();
@@ -53,16 +53,16 @@ describe("a worker with a real engine", { timeout: 400_000 }, () => {
     if (isFrozen) worker.signalEngine("SIGCONT");
     await Promise.all(hosts.map((host) => host[Symbol.asyncDispose]()));
     network?.[Symbol.dispose]();
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
-  real("loses new tasks and its catalog entries while the engine hangs, and then recovers", async () => {
+  engineTest("gets no new tasks and leaves the catalog while the engine hangs, then recovers", async () => {
     const survivors = await containers(worker, "all");
     worker.signalEngine("SIGSTOP");
     isFrozen = true;
     await createService("web", "--replicas", "2");
     await until("both replicas run on the manager", async () => (await containers(manager, "web")).length === 2);
-    await until("node ls has the reason", async () => /h2 +Ready .*is not responding/.test(await kvorum("node", "ls")));
+    await until("node ls shows the reason", async () => /h2 +Ready .*is not responding/.test(await kvorum("node", "ls")));
     await until("the worker's task has left the catalog", async () => (await catalogNodes("all")) === "h1");
     assert.equal(await worker.docker("info", "--format", "{{.Swarm.LocalNodeState}}"), "active");
 
@@ -72,7 +72,7 @@ describe("a worker with a real engine", { timeout: 400_000 }, () => {
     assert.deepEqual([await containers(worker, "all"), await containers(worker, "web")], [survivors, []]);
   });
 
-  real("removes its former containers after its data directory was emptied", async () => {
+  engineTest("removes its former containers after its data directory was emptied", async () => {
     const [former = ""] = await containers(worker, "all");
     await worker.stopAgent();
     rmSync(join(folder, "2", "k"), { recursive: true });

@@ -6,20 +6,20 @@ import { after, before, describe, it, type TestContext } from "node:test";
 import { COMMANDS } from "../../../src/cli/commands.ts";
 import { ROOT } from "../../architecture/files.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 
 const SCRIPT = join(ROOT, "packaging", "docker", "entrypoint.sh");
 
-describe("the entrypoint of the image", () => {
+describe("the image entrypoint", () => {
   let folder = "";
 
   before(() => {
-    folder = scratchFolder("image");
+    folder = createTempDirectory("image");
     const program = join(folder, "program");
     writeFileSync(program, '#!/bin/sh\nfor word in "$@"; do printf "[%s]" "$word"; done\n');
     chmodSync(program, 0o755);
   });
-  after(() => removeFolder(folder));
+  after(() => removeDirectory(folder));
 
   function start(argv: readonly string[], env: Readonly<Record<string, string>> = {}): string {
     const own = { KVORUM_PROGRAM: join(folder, "program"), CONSUL_DATA_DIR: join(folder, "data"), CONSUL_CONFIG_DIR: join(folder, "config") };
@@ -29,34 +29,34 @@ describe("the entrypoint of the image", () => {
   }
   const folders = (): string => `[-data-dir=${join(folder, "data")}][-config-dir=${join(folder, "config")}]`;
 
-  it("hands the arguments of Consul's image to agent, with its folders", () => {
+  it("passes Consul image arguments to the agent and adds the data and config directories", () => {
     assert.equal(start(["agent", "-dev", "-join=10.0.0.1"]), `[agent]${folders()}[-dev][-join=10.0.0.1]`);
     assert.equal(start(["-server", "-bootstrap"]), `[agent]${folders()}[-server][-bootstrap]`);
   });
 
-  it("binds to the interfaces that the environment names", () => {
+  it("binds to the interfaces set in the environment", () => {
     const out = start(["agent"], { CONSUL_BIND_INTERFACE: "eth0", CONSUL_CLIENT_INTERFACE: "lo" });
     assert.ok(out.endsWith(`[agent]${folders()}[-bind={{ GetInterfaceIP "eth0" }}][-client={{ GetInterfaceIP "lo" }}]`), out);
   });
 
-  it("writes CONSUL_LOCAL_CONFIG to the configuration folder as it is", () => {
+  it("writes CONSUL_LOCAL_CONFIG verbatim to the config directory", () => {
     const config = '{"datacenter": "x y", "a\\\\b": 1}';
     start(["agent"], { CONSUL_LOCAL_CONFIG: config });
     assert.equal(readFileSync(join(folder, "config", "local.json"), "utf8"), config);
   });
 
-  it("takes names of our own before Consul's", () => {
+  it("prefers KVORUM_ variables over CONSUL_ variables", () => {
     assert.match(start(["agent"], { KVORUM_BIND_INTERFACE: "eth1", CONSUL_BIND_INTERFACE: "eth0" }), /GetInterfaceIP "eth1"/);
   });
 
-  it("runs other commands of Kvorum, and other programs", () => {
+  it("runs other Kvorum commands and arbitrary programs", () => {
     for (const command of Object.keys(COMMANDS).filter((name) => name !== "agent")) assert.equal(start([command, "a b"]), `[${command}][a b]`);
     assert.equal(start(["consul", "members"]), "[members]");
     assert.equal(start(["echo", "hi"]), "hi\n");
     assert.equal(start(["--version"]), "[--version]");
   });
 
-  it("runs the agent as the user it is told, who gets the folders, or as who started the container", (t: TestContext) => {
+  it("runs as CONSUL_UID and chowns the directories unless permission management is disabled", (t: TestContext) => {
     if (process.getuid?.() !== 0) return cannotRun(t, "root (users of the image)");
     chmodSync(folder, 0o755);
     const whoami = join(folder, "whoami");
@@ -67,7 +67,7 @@ describe("the entrypoint of the image", () => {
     assert.match(start(["agent"], { ...env, CONSUL_UID: "7001", CONSUL_DISABLE_PERM_MGMT: "" }), /^0\n0\n/);
   });
 
-  it("lets that user have ports below 1024 when it is told to", (t: TestContext) => {
+  it("allows ports below 1024 when CONSUL_ALLOW_PRIVILEGED_PORTS is set", (t: TestContext) => {
     if (process.getuid?.() !== 0) return cannotRun(t, "root (users of the image)");
     const capabilities = join(folder, "capabilities");
     writeFileSync(capabilities, "#!/bin/sh\ngrep CapEff /proc/self/status\n", { mode: 0o755 });

@@ -10,11 +10,11 @@ import { docker, engineProgram, removeCgroups } from "./daemon.ts";
 export interface HostOptions {
   readonly name: string;
   readonly address: string;
-  /** Of the network. */
+  /** The network namespace. */
   readonly namespace: string;
-  /** The host's disk; its path should be short, since sockets are below it. */
+  /** The host's state directory. Keep the path short, because it contains Unix sockets. */
   readonly folder: string;
-  /** False: it has an agent alone. */
+  /** If false, the host runs only an agent. */
   readonly hasEngine?: boolean;
   /** Replaces the default dockerd and its flags for networking and live restore. */
   readonly engineCommand?: readonly string[];
@@ -22,8 +22,8 @@ export interface HostOptions {
   readonly agentFlags?: readonly string[];
 }
 
-/** Managers vote soon, and find a new leader soon. */
-const QUICK = 'autopilot { server_stabilization_time = "100ms" } performance { raft_multiplier = 1 }';
+/** Settings that speed up voter promotion and elections. */
+const FAST_ELECTION_HCL = 'autopilot { server_stabilization_time = "100ms" } performance { raft_multiplier = 1 }';
 
 /**
  * Sets up the host and then reaps orphans as its PID 1. The host is its own name server, so that
@@ -39,8 +39,8 @@ const INIT = [
 ].join(" && ");
 
 /**
- * A machine of its own, made of namespaces for network, mounts, processes and host name, with an engine and an agent beside it. Each can be stopped and started
- * while the other and the containers live on.
+ * A simulated machine with its own network, mount, PID and UTS namespaces, running an engine and an
+ * agent. Either can be restarted while the other and the containers keep running.
  */
 export class Host implements AsyncDisposable {
   readonly name: string;
@@ -84,26 +84,26 @@ export class Host implements AsyncDisposable {
       namespace,
     });
     const { pid } = this.#init;
-    await until("the host's first process sleeps", () => commandOf(childOf(childOf(pid))) === "sleep", 30_000, 10);
+    await until("the host's init process is ready", () => getCommandName(getChildPid(getChildPid(pid))) === "sleep", 30_000, 10);
     if (this.#options.hasEngine !== false) await this.startEngine();
     await this.startAgent();
   }
 
-  /** Its containers live on when it stops. */
+  /** Starts the engine. By default, its containers keep running when it stops. */
   async startEngine(): Promise<void> {
     const { folder } = this.#options;
     const folders = ["--data-root", join(folder, "d"), "--exec-root", join(folder, "x"), "-p", join(folder, "x.pid")];
     const network = ["--userland-proxy=false", "--iptables=false", "--ip6tables=false"];
     const command = this.#options.engineCommand ?? [engineProgram(), ...network, "--live-restore"];
     this.#engine = this.#run("engine", [...command, ...folders, "-H", this.#socket, "--cgroup-parent", this.#cgroup]);
-    await until(`the engine of ${this.name} answers`, async () => (await this.engine("version", "--format", "{{.Server.Version}}")) !== "");
+    await until(`the engine on ${this.name} responds`, async () => (await this.engine("version", "--format", "{{.Server.Version}}")) !== "");
   }
 
   async startAgent(): Promise<void> {
-    const { folder, name, address, hasEngine = true, agentFlags = [`-hcl=${QUICK}`] } = this.#options;
+    const { folder, name, address, hasEngine = true, agentFlags = [`-hcl=${FAST_ELECTION_HCL}`] } = this.#options;
     const own = [`-node=${name}`, `-data-dir=${join(folder, "k")}`, `-bind=${address}`, `-client=${address}`, "-dns-port=-1", ...agentFlags];
     this.#agent = this.#run("agent", [this.program, "agent", ...own, `-engine=${hasEngine ? this.#socket : "none"}`, `-engine-api=unix://${folder}/a`]);
-    await until(`the agent of ${this.name} answers`, async () => (await this.docker("version", "--format", "{{.Server.Version}}")) !== "");
+    await until(`the agent on ${this.name} responds`, async () => (await this.docker("version", "--format", "{{.Server.Version}}")) !== "");
   }
 
   stopEngine(): Promise<void> {
@@ -111,7 +111,7 @@ export class Host implements AsyncDisposable {
   }
 
   signalEngine(signal: "SIGSTOP" | "SIGCONT"): void {
-    const pid = childOf(this.#engine?.pid ?? 0);
+    const pid = getChildPid(this.#engine?.pid ?? 0);
     if (pid === 0) throw new Error(`The engine of ${this.name} is not running`);
     process.kill(pid, signal);
     // nsenter stops itself when its child stops, and has to be resumed too.
@@ -122,23 +122,23 @@ export class Host implements AsyncDisposable {
     return terminate(this.#agent);
   }
 
-  /** The docker command at the agent. */
+  /** Runs the docker CLI against the agent. */
   docker(...args: readonly string[]): Promise<string> {
     return docker(`unix://${this.#options.folder}/a`, args);
   }
 
-  /** The docker command at the engine itself. */
+  /** Runs the docker CLI directly against the engine. */
   engine(...args: readonly string[]): Promise<string> {
     return docker(this.#socket, args);
   }
 
-  /** Runs a command on it, and gives its output. */
+  /** Runs a command on the host and returns its output. */
   async command(command: string, ...args: readonly string[]): Promise<string> {
-    const { stdout } = await promisify(execFile)("nsenter", [...this.#place(), command, ...args], { encoding: "utf8" });
+    const { stdout } = await promisify(execFile)("nsenter", [...this.#nsenterArgs(), command, ...args], { encoding: "utf8" });
     return stdout;
   }
 
-  /** Ends everything on it at once, as a power cut does. */
+  /** Kills everything on the host, simulating a power failure. */
   async kill(): Promise<void> {
     await this.#init?.kill();
     await Promise.all([this.#engine?.exited, this.#agent?.exited]);
@@ -150,12 +150,12 @@ export class Host implements AsyncDisposable {
   }
 
   #run(what: string, words: readonly string[]): RunningProgram {
-    return new RunningProgram({ command: "nsenter", args: [...this.#place(), ...words], logFile: join(this.#options.folder, `${what}.log`) });
+    return new RunningProgram({ command: "nsenter", args: [...this.#nsenterArgs(), ...words], logFile: join(this.#options.folder, `${what}.log`) });
   }
 
-  /** For `nsenter`. */
-  #place(): readonly string[] {
-    return ["--target", String(childOf(this.#init?.pid ?? 0)), "--mount", "--pid", "--uts", "--net", "--"];
+  /** Returns the `nsenter` arguments that enter the host's namespaces. */
+  #nsenterArgs(): readonly string[] {
+    return ["--target", String(getChildPid(this.#init?.pid ?? 0)), "--mount", "--pid", "--uts", "--net", "--"];
   }
 
   get #socket(): string {
@@ -167,18 +167,18 @@ export class Host implements AsyncDisposable {
   }
 }
 
-/** A signal for nsenter does not reach the program that it has started in other namespaces. */
+/** Sends SIGTERM to the child of nsenter, because nsenter does not forward signals. */
 async function terminate(program: RunningProgram | undefined): Promise<void> {
-  const pid = childOf(program?.pid ?? 0);
+  const pid = getChildPid(program?.pid ?? 0);
   if (pid > 0) process.kill(pid, "SIGTERM");
   await program?.exited;
 }
 
-/** 0: it has none. */
-function childOf(pid: number): number {
+/** Returns the PID of the first child process, or 0 if there is none. */
+function getChildPid(pid: number): number {
   return pid === 0 ? 0 : Number(readFileSync(`/proc/${pid}/task/${pid}/children`, "utf8").split(" ")[0]);
 }
 
-function commandOf(pid: number): string {
+function getCommandName(pid: number): string {
   return readFileSync(`/proc/${pid}/comm`, "utf8").trim();
 }

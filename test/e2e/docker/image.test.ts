@@ -4,23 +4,26 @@ import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { promisify } from "node:util";
-import { ROOT, textOf } from "../../architecture/files.ts";
+import { ROOT, readProjectFile } from "../../architecture/files.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
-import { peer } from "../../support/programs.ts";
-import { baseImageArchive, missingForBaseImage } from "./base-image.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { findPeerProgram } from "../../support/programs.ts";
+import { buildBaseImageArchive, missingForBaseImage } from "./base-image.ts";
 import { Daemon, missingForDocker } from "./daemon.ts";
 
 const missing = missingForDocker() ?? missingForBaseImage();
 
-/** The Dockerfile's first stage fetches packages; in a test there is no registry, so it takes what the checkout has built. */
-function contextBelow(folder: string): string {
+/**
+ * Creates a build context whose first stage copies the local build, because tests have no registry
+ * to fetch packages from.
+ */
+function createBuildContext(folder: string): string {
   const context = join(folder, "context");
   mkdirSync(context, { recursive: true });
   for (const name of ["package.json", "bin", "packaging", "dist"]) cpSync(join(ROOT, name), join(context, name), { recursive: true });
   execFileSync(process.execPath, [join(ROOT, "scripts/image-packages.mjs"), join(context, "packages")]);
-  const [, ...stages] = textOf("Dockerfile").split(/^(?=FROM )/m);
+  const [, ...stages] = readProjectFile("Dockerfile").split(/^(?=FROM )/m);
   const [, last] = stages;
   assert(stages.length === 2 && last !== undefined, "the Dockerfile has two stages");
   writeFileSync(join(context, "Dockerfile"), `FROM node:24-slim AS build\nCOPY . /kvorum\nCOPY packages /image\n${last}`);
@@ -34,25 +37,25 @@ describe("the container image", { timeout: 400_000 }, () => {
 
   before(async () => {
     if (missing !== undefined) return;
-    folder = scratchFolder("i");
+    folder = createTempDirectory("i");
     network = new Network(1);
     const [host] = network.hosts;
     assert(host !== undefined);
     daemon = new Daemon({ ...host, name: "h1", folder: join(folder, "h1") });
     await daemon.start();
-    await daemon.docker("import", baseImageArchive(join(folder, "base")), "node:24-slim");
-    await daemon.docker("build", "-q", "-t", "kvorum:check", contextBelow(folder));
+    await daemon.docker("import", buildBaseImageArchive(join(folder, "base")), "node:24-slim");
+    await daemon.docker("build", "-q", "-t", "kvorum:check", createBuildContext(folder));
   });
   after(async () => {
     if (missing !== undefined) return;
     await daemon[Symbol.asyncDispose]();
     network[Symbol.dispose]();
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
-  it("does what its users expect", async (t: TestContext) => {
+  it("passes scripts/image-check", async (t: TestContext) => {
     if (missing !== undefined) return cannotRun(t, `${missing} (the container image)`);
-    const env = { ...process.env, DOCKER_HOST: daemon.host, PATH: `${dirname(peer("usr/bin/docker") ?? "")}:${process.env["PATH"]}` };
+    const env = { ...process.env, DOCKER_HOST: daemon.host, PATH: `${dirname(findPeerProgram("usr/bin/docker") ?? "")}:${process.env["PATH"]}` };
     const { stdout } = await promisify(execFile)(join(ROOT, "scripts/image-check"), ["-i", "kvorum:check"], { env });
     assert.match(stdout, /^-- all is well$/m);
   });

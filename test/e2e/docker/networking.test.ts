@@ -5,10 +5,10 @@ import { after, describe, it } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
 import { oldProgram } from "../../support/old-builds.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
-import { busyboxArchive, engineProgram, missingForEngine } from "./daemon.ts";
+import { buildBusyboxArchive, engineProgram, missingForEngine } from "./daemon.ts";
 import { Host } from "./host.ts";
 
 const SERVER = ["busybox:1", "sh", "-c", "hostname > /tmp/index.html; httpd -h /tmp; trap 'exit 0' TERM; sleep 1000 & wait"];
@@ -22,13 +22,13 @@ function get(address: string, port: number): Promise<string> {
 
 // The engines manage iptables, as they do by default. The second host uses the kernel path.
 describe("networking on hosts upgraded from the previous release", { timeout: 600_000 }, () => {
-  const folder = scratchFolder("n");
+  const folder = createTempDirectory("n");
   let network: Network | undefined;
   let hosts: readonly Host[] = [];
   after(async () => {
     await Promise.all(hosts.map((host) => host[Symbol.asyncDispose]()));
     network?.[Symbol.dispose]();
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
   const container = (host: Host, service: string): Promise<string> => host.engine("ps", "-q", "--filter", `label=com.docker.swarm.service.name=${service}`);
@@ -59,7 +59,7 @@ describe("networking on hosts upgraded from the previous release", { timeout: 60
     const [first, second] = hosts;
     assert(first !== undefined && second !== undefined);
     const image = join(folder, "busybox.tar");
-    await busyboxArchive(image);
+    await buildBusyboxArchive(image);
     for (const host of hosts) host.program = program;
     await Promise.all(hosts.map((host) => host.start()));
     await Promise.all(hosts.map((host) => host.engine("import", image, "busybox:1")));
@@ -69,7 +69,7 @@ describe("networking on hosts upgraded from the previous release", { timeout: 60
     const client = await create(first, "web", "--mode", "global", "--network", "back", "-p", "8080:80");
     const callService = (): Promise<string> =>
       first.engine("exec", client, "sh", "-c", "printf 'GET / HTTP/1.0\\r\\n\\r\\n' | timeout 3 nc web 80 | tail -n 1");
-    await bothRespond("both tasks respond to the virtual address", callService);
+    await bothRespond("both tasks respond on the virtual IP", callService);
 
     const devices = (): Promise<string[]> => Promise.all(hosts.map((host) => host.command("ip", "-n", "kvorum", "-br", "link")));
     const before = await devices();
@@ -107,7 +107,7 @@ describe("networking on hosts upgraded from the previous release", { timeout: 60
     await first.startAgent();
     await until("the manager is back", async () => (await first.docker("node", "ls")).includes("Leader"), TIMEOUT_MS);
     const late = await create(first, "late", "--constraint", "node.hostname==h1", "--network", "back");
-    await until("it reaches the other service", async () => (await first.engine("exec", late, "ping", "-c", "1", "-W", "2", "web")) !== "");
+    await until("the new task reaches the other service", async () => (await first.engine("exec", late, "ping", "-c", "1", "-W", "2", "web")) !== "");
   });
 
   step("applies the MTU option, and lets docker restart a task's container", async (first) => {
@@ -125,7 +125,7 @@ describe("networking on hosts upgraded from the previous release", { timeout: 60
     assert.match(await first.engine("exec", id, "busybox", "ip", "addr", "show", "eth0"), /inet 192\.0\.2\./);
   });
 
-  step("keeps tasks off a node that cannot carry overlay networks, and gives the reason", async (first, second) => {
+  step("does not schedule tasks on a node without overlay support, and reports why", async (first, second) => {
     await second.stopAgent();
     await second.command("sh", "-c", 'mount --bind /bin/false "$(command -v bridge)"');
     await second.startAgent();

@@ -5,22 +5,22 @@ import { describe, it } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
 import { OrdinaryUser } from "../../support/ordinary-user.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
-import { busyboxArchive, Daemon, missingForEngine } from "./daemon.ts";
+import { buildBusyboxArchive, Daemon, missingForEngine } from "./daemon.ts";
 
 describe("an agent without root that can use a Docker engine", { timeout: 300_000 }, () => {
   it("gives secrets and configs to a container with their owners and modes", async (t) => {
     const missing = missingForEngine();
     if (missing !== undefined) return cannotRun(t, `${missing} (secrets of containers without root)`);
-    const folder = scratchFolder("rootless");
-    t.after(() => removeFolder(folder));
+    const folder = createTempDirectory("rootless");
+    t.after(() => removeDirectory(folder));
     using network = new Network(1);
     const [host] = network.hosts;
     assert(host !== undefined);
     await using daemon = new Daemon({ name: "engine", ...host, folder: join(folder, "d") });
     await daemon.start();
-    await busyboxArchive(join(folder, "busybox.tar"));
+    await buildBusyboxArchive(join(folder, "busybox.tar"));
     await daemon.docker("import", join(folder, "busybox.tar"), "busybox:latest");
     // The equivalent of membership in the docker group.
     const socket = daemon.host.slice("unix://".length);

@@ -8,17 +8,17 @@ const MANIFEST = "application/vnd.docker.distribution.manifest.v2+json";
 const CONFIG = "application/vnd.docker.container.image.v1+json";
 const LAYER = "application/vnd.docker.image.rootfs.diff.tar.gzip";
 
-/** A registry of one image, which asks for a name and a password. */
+/** An image registry that serves one image and requires basic authentication. */
 export class Registry implements AsyncDisposable {
-  /** Of the image's manifest. */
+  /** Digest of the image manifest. */
   readonly digest: string;
   readonly #blobs = new Map<string, Buffer>();
   readonly #server: Server;
 
-  /** `archive`: the image's files, as `docker import` takes them. */
+  /** `archive` is the image's root file system, in the format of `docker import`. */
   constructor(archive: string, credentials: string) {
     const files = readFileSync(archive);
-    const config = { architecture: "amd64", os: "linux", config: { Cmd: ["sh"] }, rootfs: { type: "layers", diff_ids: [digestOf(files)] } };
+    const config = { architecture: "amd64", os: "linux", config: { Cmd: ["sh"] }, rootfs: { type: "layers", diff_ids: [computeDigest(files)] } };
     const manifest = {
       schemaVersion: 2,
       mediaType: MANIFEST,
@@ -41,7 +41,7 @@ export class Registry implements AsyncDisposable {
     });
   }
 
-  /** Gives its port. */
+  /** Starts listening and returns the port. */
   async listen(address: string): Promise<number> {
     this.#server.listen(0, address);
     await once(this.#server, "listening");
@@ -55,12 +55,12 @@ export class Registry implements AsyncDisposable {
   }
 
   #add(mediaType: string, content: Buffer): { readonly mediaType: string; readonly size: number; readonly digest: string } {
-    const digest = digestOf(content);
+    const digest = computeDigest(content);
     this.#blobs.set(digest, content);
     return { mediaType, size: content.length, digest };
   }
 }
 
-function digestOf(content: Buffer): string {
+function computeDigest(content: Buffer): string {
   return `sha256:${createHash("sha256").update(content).digest("hex")}`;
 }

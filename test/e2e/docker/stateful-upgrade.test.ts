@@ -5,10 +5,10 @@ import { describe, it } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
 import { oldProgram } from "../../support/old-builds.ts";
-import { scratchFolder } from "../../support/processes.ts";
+import { createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { sleep, until } from "../../support/until.ts";
-import { busyboxArchive, engineProgram, missingForEngine } from "./daemon.ts";
+import { buildBusyboxArchive, engineProgram, missingForEngine } from "./daemon.ts";
 import { Host } from "./host.ts";
 
 const [WEB_PORT, DATABASE_PORT] = [8080, 8081];
@@ -109,14 +109,14 @@ describe("a web service and a database that the previous release deployed", () =
     const program = await oldProgram(t, "d1cff22");
     if (program === undefined) return;
 
-    const directory = scratchFolder("db");
+    const directory = createTempDirectory("db");
     using network = new Network(3);
     const hosts = network.hosts.map(
       (host, at) => new Host({ ...host, name: `h${at + 1}`, folder: join(directory, `${at + 1}`), engineCommand: [engineProgram()], agentFlags: AGENT_FLAGS }),
     ) as [Host, Host, Host];
     await using _hosts = { [Symbol.asyncDispose]: async () => void (await Promise.all(hosts.map((host) => host[Symbol.asyncDispose]()))) };
     const image = join(directory, "busybox.tar");
-    await busyboxArchive(image);
+    await buildBusyboxArchive(image);
     for (const host of hosts) host.program = program;
     await Promise.all(hosts.map((host) => host.start().then(() => host.engine("import", image, "busybox:1"))));
     await formSwarm(hosts);

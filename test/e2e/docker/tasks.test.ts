@@ -5,26 +5,26 @@ import { after, before, describe, it, type TestContext } from "node:test";
 import { type ConfigRow, type ContainerSpec, type LogLine, type NetworkRow, type SecretRow, type TaskRow, taskName } from "../../../src/model/index.ts";
 import { cannotRun } from "../../support/missing.ts";
 import { Network } from "../../support/network.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { TestNode } from "../../unit/agent/tasks/node.ts";
 import { FakeServers, NODE, task } from "../../unit/agent/tasks/servers.ts";
-import { busyboxArchive, Daemon, missingForEngine } from "./daemon.ts";
+import { buildBusyboxArchive, Daemon, missingForEngine } from "./daemon.ts";
 import { Registry } from "./registry.ts";
 
 const missing = missingForEngine();
 const IDLE = ["sh", "-c", "trap 'exit 0' TERM; sleep 1000 & wait"];
 const ROW = { createIndex: 1, modifyIndex: 1, createdAt: 0, updatedAt: 0 } as const;
 
-describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, () => {
-  const folder = scratchFolder("engine");
+describe("container tasks on a real Docker Engine", { timeout: 300_000 }, () => {
+  const folder = createTempDirectory("engine");
   let network: Network | undefined;
   let daemon: Daemon | undefined;
   let shared = "";
 
   before(async () => {
     if (missing !== undefined) return;
-    // The engine has a /run of its own here; memory that both see is below /dev/shm.
+    // The engine has a private /run here, so use /dev/shm for shared in-memory files.
     shared = mkdtempSync("/dev/shm/kv-test-");
     process.env["XDG_RUNTIME_DIR"] = shared;
     network = new Network(1);
@@ -33,17 +33,17 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
     daemon = new Daemon({ name: "engine", ...host, folder: join(folder, "d"), plainRegistries: `${network.outside}/32` });
     await daemon.start();
     const image = join(folder, "busybox.tar");
-    await busyboxArchive(image);
+    await buildBusyboxArchive(image);
     await daemon.docker("import", "-c", 'CMD ["sh"]', image, "busybox:latest");
   });
   after(async () => {
     await daemon?.[Symbol.asyncDispose]();
     network?.[Symbol.dispose]();
     if (shared !== "") rmSync(shared, { recursive: true, force: true });
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
-  const real = (name: string, run: (servers: FakeServers, on: Daemon, start: (spareSandboxes?: number) => TestNode) => Promise<void>): void => {
+  const engineTest = (name: string, run: (servers: FakeServers, on: Daemon, start: (spareSandboxes?: number) => TestNode) => Promise<void>): void => {
     it(name, async (t: TestContext) => {
       if (daemon === undefined) {
         cannotRun(t, `${missing ?? "an engine"} (tasks as containers)`);
@@ -71,54 +71,54 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
 
   const sandboxes = async (engine: Daemon, ...flags: readonly string[]): Promise<readonly string[]> =>
     (await engine.docker("ps", "-q", "--no-trunc", "--filter", "label=io.kvorum.sandbox", ...flags)).split("\n").filter((id) => id !== "");
-  const shown = async (engine: Daemon, id: string, field: string): Promise<string> => (await engine.docker("inspect", "-f", `{{.${field}}}`, id)).trim();
+  const inspectField = async (engine: Daemon, id: string, field: string): Promise<string> => (await engine.docker("inspect", "-f", `{{.${field}}}`, id)).trim();
 
-  real("join a spare sandbox where they can, keep it over a restart of the agent, and leave none behind", async (servers, engine, start) => {
+  engineTest("use a spare sandbox when possible, keep it across an agent restart and remove it on exit", async (servers, engine, start) => {
     const first = start(2);
-    await until("two are spare", async () => (await sandboxes(engine)).length === 2, 60_000);
+    await until("two spare sandboxes exist", async () => (await sandboxes(engine)).length === 2, 60_000);
     const [plain, named] = [idle(), idle({ Hostname: "own" })];
     servers.assign(plain);
     servers.assign(named);
-    const modeOf = async ({ id }: TaskRow): Promise<string> => shown(engine, (await servers.reached(id, "running")).containerId, "HostConfig.NetworkMode");
-    const [kind, sandbox = ""] = (await modeOf(plain)).split(":");
+    const getNetworkMode = async ({ id }: TaskRow): Promise<string> => inspectField(engine, (await servers.reached(id, "running")).containerId, "HostConfig.NetworkMode");
+    const [kind, sandbox = ""] = (await getNetworkMode(plain)).split(":");
     assert.equal(kind, "container");
-    assert.doesNotMatch(await modeOf(named), /^container:/);
-    assert.equal(first.registered.get(plain.id)?.address, await shown(engine, sandbox, "NetworkSettings.Networks.bridge.IPAddress"));
-    await until("it is replaced", async () => (await sandboxes(engine)).length === 3, 60_000);
+    assert.doesNotMatch(await getNetworkMode(named), /^container:/);
+    assert.equal(first.registered.get(plain.id)?.address, await inspectField(engine, sandbox, "NetworkSettings.Networks.bridge.IPAddress"));
+    await until("the used spare is replaced", async () => (await sandboxes(engine)).length === 3, 60_000);
 
     await first[Symbol.asyncDispose]();
     start(0);
-    await until("only the one in use is left", async () => (await sandboxes(engine, "-a")).join() === sandbox, 60_000);
+    await until("only the sandbox in use remains", async () => (await sandboxes(engine, "-a")).join() === sandbox, 60_000);
     await engine.docker("kill", taskName(plain));
-    await until("it has gone with its task", async () => (await sandboxes(engine, "-a")).length === 0, 60_000);
+    await until("the sandbox is removed with its task", async () => (await sandboxes(engine, "-a")).length === 0, 60_000);
   });
 
-  real("take no container with them that is not a sandbox", async (_servers, engine, start) => {
+  engineTest("are cleaned up without removing a non-sandbox container whose network they share", async (_servers, engine, start) => {
     await engine.docker("run", "-d", "--name", "database", "busybox:latest", ...IDLE);
     const labels = ["-l", `com.docker.swarm.node.id=${NODE}`, "-l", "com.docker.swarm.task.id=stray"];
     await engine.docker("create", "--name", "stray", "--network", "container:database", ...labels, "busybox:latest");
     start(3);
-    await until("the stray one is gone", async () => (await engine.docker("ps", "-aq", "--filter", "name=stray")).trim() === "", 60_000);
-    // Used ones are removed before new ones are made.
-    await until("three are spare", async () => (await sandboxes(engine)).length === 3, 60_000);
-    assert.equal(await shown(engine, "database", "State.Running"), "true");
+    await until("the stray container is removed", async () => (await engine.docker("ps", "-aq", "--filter", "name=stray")).trim() === "", 60_000);
+    // Used sandboxes are removed before new ones are created.
+    await until("three spare sandboxes exist", async () => (await sandboxes(engine)).length === 3, 60_000);
+    assert.equal(await inspectField(engine, "database", "State.Running"), "true");
     await engine.docker("rm", "-f", "database");
   });
 
-  real("fail when their sandbox is removed, and the node makes new sandboxes until it leaves", async (servers, engine, start) => {
+  engineTest("fail when their sandbox is removed, and the node replenishes its spares", async (servers, engine, start) => {
     const node = start(2);
-    await until("two are spare", async () => (await sandboxes(engine)).length === 2, 60_000);
+    await until("two spare sandboxes exist", async () => (await sandboxes(engine)).length === 2, 60_000);
     const one = idle();
     servers.assign(one);
     const { containerId } = await servers.reached(one.id, "running");
-    await engine.docker("rm", "-f", (await shown(engine, containerId, "HostConfig.NetworkMode")).replace("container:", ""));
+    await engine.docker("rm", "-f", (await inspectField(engine, containerId, "HostConfig.NetworkMode")).replace("container:", ""));
     assert.match((await servers.reached(one.id, "failed")).error, /the sandbox that held its network has ended/);
-    await until("two are spare again", async () => (await sandboxes(engine)).length === 2, 60_000);
+    await until("the spare sandboxes are replenished", async () => (await sandboxes(engine)).length === 2, 60_000);
     await node.runner.removeAll();
     assert.deepEqual(await sandboxes(engine, "-a"), []);
   });
 
-  real("run, are registered, stop, and leave nothing when their record goes", async (servers, engine, start) => {
+  engineTest("start, register and stop, and their containers are removed when the task is deleted", async (servers, engine, start) => {
     const node = start();
     const one = idle();
     servers.assign(one);
@@ -129,20 +129,20 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
     servers.setDesiredState(one.id, "shutdown");
     assert.equal((await servers.reached(one.id, "shutdown")).exitCode, 0);
     assert.equal(node.registered.size, 0);
-    assert.equal(await engine.docker("ps", "-aq", "--no-trunc"), containerId, "as history");
+    assert.equal(await engine.docker("ps", "-aq", "--no-trunc"), containerId, "the stopped container is kept as task history");
     servers.forget(one.id);
     await until("the container is gone", async () => (await engine.docker("ps", "-aq")) === "");
   });
 
-  real("tell what they have written, and when", async (servers, _, start) => {
+  engineTest("provide logs with timestamps", async (servers, _, start) => {
     const node = start();
     for (const TTY of [false, true]) {
       const one = idle({ Args: ["sh", "-c", "echo one; echo two >&2"], TTY });
       servers.assign(one);
       await servers.ended(one.id);
       const all: LogLine[] = [];
-      const wish = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
-      for (const { lines } of node.runner.logs({ taskId: one.id }, wish, new AbortController().signal)) for await (const some of lines) all.push(...some);
+      const logOptions = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
+      for (const { lines } of node.runner.logs({ taskId: one.id }, logOptions, new AbortController().signal)) for await (const some of lines) all.push(...some);
       assert.deepEqual(
         all.map(({ stream, text }) => `${stream} ${text.toString().trim()}`).sort(),
         TTY ? ["stdout one", "stdout two"] : ["stderr two", "stdout one"],
@@ -151,32 +151,32 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
     }
   });
 
-  real("end with Swarm's texts", async (servers, engine, start) => {
+  engineTest("fail with the same error messages as Swarm", async (servers, engine, start) => {
     start();
-    const ends = async (spec: ContainerSpec): Promise<readonly string[]> => {
+    const runToEnd = async (spec: ContainerSpec): Promise<readonly string[]> => {
       const one = idle(spec);
       servers.assign(one);
       const status = await servers.ended(one.id);
       return [status.state, status.error];
     };
-    assert.deepEqual(await ends({ Args: ["sh", "-c", "exit 3"] }), ["failed", "task: non-zero exit (3)"]);
-    assert.deepEqual(await ends({ Args: ["true"] }).then(([state]) => state), "failed");
-    assert.deepEqual(await ends({ Args: ["sh", "-c", "exit 0"] }), ["complete", ""]);
-    const [state, error = ""] = await ends({ Image: "nosuch:1" });
+    assert.deepEqual(await runToEnd({ Args: ["sh", "-c", "exit 3"] }), ["failed", "task: non-zero exit (3)"]);
+    assert.deepEqual(await runToEnd({ Args: ["true"] }).then(([state]) => state), "failed");
+    assert.deepEqual(await runToEnd({ Args: ["sh", "-c", "exit 0"] }), ["complete", ""]);
+    const [state, error = ""] = await runToEnd({ Image: "nosuch:1" });
     assert.equal(state, "rejected");
     assert.match(error, /^No such image: nosuch:1; it cannot be pulled: ./);
-    assert.deepEqual(await ends({ Mounts: [{ Type: "bind", Source: "/no/such", Target: "/a" }] }), [
+    assert.deepEqual(await runToEnd({ Mounts: [{ Type: "bind", Source: "/no/such", Target: "/a" }] }), [
       "rejected",
       'invalid mount config for type "bind": bind source path does not exist: /no/such',
     ]);
-    assert.match((await ends({ Args: ["/nosuch"] }))[1] ?? "", /^starting container failed: .*nosuch.*no such file or directory/);
+    assert.match((await runToEnd({ Args: ["/nosuch"] }))[1] ?? "", /^starting container failed: .*nosuch.*no such file or directory/);
     const removed = idle();
     servers.assign(removed);
     await engine.docker("rm", "-f", (await servers.reached(removed.id, "running")).containerId);
     assert.deepEqual((await servers.ended(removed.id)).error, "task: non-zero exit (137)");
   });
 
-  real("wait for their health, and end when they are ill", async (servers, engine, start) => {
+  engineTest("start running once healthy and fail when unhealthy", async (servers, engine, start) => {
     const node = start();
     const second = 1e9;
     const one = idle({
@@ -185,7 +185,7 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
     servers.assign(one);
     const { containerId } = await servers.reached(one.id, "starting");
     const name = containerId || `web.1.${one.id}`;
-    await until("it runs", async () => (await engine.docker("ps", "-q")) !== "");
+    await until("the container is running", async () => (await engine.docker("ps", "-q")) !== "");
     assert.equal(node.registered.size, 0);
     await engine.docker("exec", name, "sh", "-c", "echo > /well");
     await servers.reached(one.id, "running");
@@ -193,7 +193,7 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
     assert.match((await servers.ended(one.id)).error, /unhealthy container$/);
   });
 
-  real("get secrets, configs, host name, environment and networks", async (servers, engine, start) => {
+  engineTest("receive secrets, configs, hostname, environment and networks", async (servers, engine, start) => {
     start();
     const secret = (id: string, text: string): SecretRow => ({ ...ROW, id, spec: { Name: id, Labels: {}, Data: Buffer.from(text).toString("base64") } });
     const config: ConfigRow = { ...secret("tmpl", '{{.Service.Name}}:{{secret "s"}}') };
@@ -227,7 +227,7 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
     assert.match(await inside("ping -c 1 -W 5 other"), /10\.79\.1\.8/);
   });
 
-  real("run on over a restart of the agent, which takes them over", async (servers, engine, start) => {
+  engineTest("keep running across an agent restart and are adopted", async (servers, engine, start) => {
     const node = start();
     const [one, dies, stranger] = [idle(), idle(), idle()];
     for (const each of [one, dies, stranger]) servers.assign(each);
@@ -239,12 +239,12 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
 
     const next = start();
     assert.equal((await servers.ended(dies.id)).error, "task: non-zero exit (137)");
-    await until("the one is registered again", () => next.registered.has(one.id));
-    await until("the stranger is gone", async () => (await engine.docker("ps", "-a", "--format", "{{.Names}}")).includes(stranger.id) === false);
+    await until("the surviving task is registered again", () => next.registered.has(one.id));
+    await until("the deleted task's container is removed", async () => (await engine.docker("ps", "-a", "--format", "{{.Names}}")).includes(stranger.id) === false);
     assert.equal(servers.states.get(one.id)?.at(-1), "running");
   });
 
-  real("fetch their image by its digest, with the credentials of their service", async (servers, engine, start) => {
+  engineTest("pull their image by digest with the service's credentials", async (servers, engine, start) => {
     start();
     await using registry = new Registry(join(folder, "busybox.tar"), "me:secret");
     const host = `${network?.outside}:${await registry.listen(network?.outside ?? "")}`;
@@ -259,7 +259,7 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
     assert.equal(await engine.docker("inspect", "-f", "{{.Config.Image}}", `web.1.${one.id}`), image);
   });
 
-  real("say what is wrong with ports and secrets, while others run", async (servers, _, start) => {
+  engineTest("report port conflicts and missing secrets without affecting other tasks", async (servers, _, start) => {
     start();
     const port = { Protocol: "tcp", TargetPort: 80, PublishedPort: 8080, PublishMode: "host" } as const;
     const first = idle({}, { ports: [port] });
@@ -274,7 +274,7 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
     assert.equal(servers.states.get(first.id)?.at(-1), "running");
   });
 
-  real("hold up no other when one is stuck, and are not given up while the engine is away", async (servers, engine, start) => {
+  engineTest("are not blocked by a stuck task or marked failed while the engine is down", async (servers, engine, start) => {
     start();
     const [stuck, other] = [idle({ Args: ["sh", "-c", "trap '' TERM; sleep 1000"], StopGracePeriod: 600e9 }), idle()];
     for (const each of [stuck, other]) servers.assign(each);
@@ -292,7 +292,7 @@ describe("tasks as containers of a real Docker engine", { timeout: 300_000 }, ()
     assert.deepEqual([servers.states.get(other.id)?.at(-1), servers.states.get(late.id)?.at(-1)], ["running", "running"]);
     await engine.start();
     await servers.reached(next.id, "running");
-    // They went down with their engine.
+    // These containers died with the engine.
     for (const { id } of [other, late]) assert.match((await servers.ended(id)).error, /^task: non-zero exit \(\d+\)/);
     assert.match((await servers.ended(stuck.id)).state, /shutdown|failed/);
   });

@@ -7,46 +7,46 @@ import { COMMANDS } from "../../../src/cli/commands.ts";
 import { bashScript, fishScript, zshLines, zshScript } from "../../../src/cli/completion/scripts.ts";
 import { ROOT } from "../../architecture/files.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { kvorum } from "../../unit/cli/support.ts";
 
 describe("completion", () => {
-  const words = async (line: string, env: Readonly<Record<string, string>> = {}): Promise<readonly string[]> =>
+  const complete = async (line: string, env: Readonly<Record<string, string>> = {}): Promise<readonly string[]> =>
     (await kvorum([], { env: { COMP_LINE: line, ...env } })).out.split("\n").slice(0, -1);
 
-  it("offers commands, then their commands", async () => {
-    assert.deepEqual(await words("kvorum "), Object.keys(COMMANDS).sort());
-    assert.deepEqual(await words("kvorum k"), ["keygen", "keyring", "kv"]);
-    assert.deepEqual(await words("kvorum kv "), ["delete", "export", "get", "import", "put"]);
-    assert.deepEqual(await words("kvorum operator raft list"), ["list-peers"]);
+  it("completes commands and subcommands", async () => {
+    assert.deepEqual(await complete("kvorum "), Object.keys(COMMANDS).sort());
+    assert.deepEqual(await complete("kvorum k"), ["keygen", "keyring", "kv"]);
+    assert.deepEqual(await complete("kvorum kv "), ["delete", "export", "get", "import", "put"]);
+    assert.deepEqual(await complete("kvorum operator raft list"), ["list-peers"]);
   });
 
-  it("offers the flags of a command, with one dash or two", async () => {
-    assert.deepEqual(await words("kvorum kv get -k"), ["-keys"]);
-    assert.deepEqual(await words("kvorum kv get some/key --http"), ["--http-addr"]);
-    assert.deepEqual(await words("kvorum -auto"), ["-autocomplete-install", "-autocomplete-uninstall"]);
+  it("completes flags with one or two dashes", async () => {
+    assert.deepEqual(await complete("kvorum kv get -k"), ["-keys"]);
+    assert.deepEqual(await complete("kvorum kv get some/key --http"), ["--http-addr"]);
+    assert.deepEqual(await complete("kvorum -auto"), ["-autocomplete-install", "-autocomplete-uninstall"]);
   });
 
-  it("offers nothing where only the user can know, so that the shell offers files", async () => {
-    for (const line of ["kvorum validate ", "kvorum no-such ", "kvorum kv get conf"]) assert.deepEqual(await words(line), []);
+  it("returns nothing for free-form arguments, so that the shell completes file names", async () => {
+    for (const line of ["kvorum validate ", "kvorum no-such ", "kvorum kv get conf"]) assert.deepEqual(await complete(line), []);
   });
 
-  it("looks at the line up to the cursor", async () => assert.deepEqual(await words("kvorum keyg -x", { COMP_POINT: "11" }), ["keygen"]));
+  it("ignores text after the cursor", async () => assert.deepEqual(await complete("kvorum keyg -x", { COMP_POINT: "11" }), ["keygen"]));
 
-  it("explains each word to shells that show it", async () => {
-    assert.match((await words("kvorum keyg", { KVORUM_COMP_HELP: "1" })).join(), /^keygen\t\w+/);
+  it("includes descriptions for shells that display them", async () => {
+    assert.match((await complete("kvorum keyg", { KVORUM_COMP_HELP: "1" })).join(), /^keygen\t\w+/);
   });
 });
 
 describe("-autocomplete-install", () => {
   let home = "";
   beforeEach(() => {
-    home = scratchFolder("home");
+    home = createTempDirectory("home");
   });
-  afterEach(() => removeFolder(home));
+  afterEach(() => removeDirectory(home));
   const change = (what: string) => kvorum([`-autocomplete-${what}`], { env: { HOME: home } });
 
-  it("changes the settings of the shells that the user has, and -autocomplete-uninstall changes them back", async () => {
+  it("edits the existing shell configuration files, and -autocomplete-uninstall reverts them", async () => {
     const before = { ".bashrc": "alias k=kvorum", ".zshrc": "bindkey -e\n" };
     for (const [name, text] of Object.entries(before)) writeFileSync(join(home, name), text);
     mkdirSync(join(home, ".config/fish"), { recursive: true });
@@ -63,61 +63,61 @@ describe("-autocomplete-install", () => {
     assert.equal((await change("uninstall")).code, 1);
   });
 
-  it("says so when there is no shell to change", async () => assert.match((await change("install")).err, /^Found no settings of bash, zsh or fish in /));
+  it("reports an error when no shell configuration exists", async () => assert.match((await change("install")).err, /^No bash, zsh or fish configuration found in /));
 });
 
-describe("shells", () => {
+describe("shell integration", () => {
   const program = join(ROOT, "bin/kvorum");
   let folder = "";
   before(() => {
-    folder = scratchFolder("shells");
+    folder = createTempDirectory("shells");
     writeFileSync(join(folder, "kept.json"), "");
     writeFileSync(join(folder, "kvorum.bash"), bashScript(program));
     writeFileSync(join(folder, "kvorum.fish"), fishScript(program));
     writeFileSync(join(folder, "_kvorum"), zshScript(program));
     writeFileSync(join(folder, ".zshrc"), zshLines(program));
   });
-  after(() => removeFolder(folder));
+  after(() => removeDirectory(folder));
 
-  /** What `shell` prints for a script. */
-  const printed = (shell: string, script: string): string =>
+  /** Runs a script in `shell` and returns its output. */
+  const runScript = (shell: string, script: string): string =>
     execFileSync(shell, ["-c", script], {
       cwd: folder,
       encoding: "utf8",
       timeout: 20_000,
       env: { ...process.env, HOME: folder, PATH: `${join(ROOT, "bin")}:${process.env["PATH"]}` },
     });
-  const story = (shell: string, name: string, tell: () => void): void => {
-    it(`${shell} ${name}`, (t) => (isProgram(shell) ? tell() : cannotRun(t, `${shell} (completing commands)`)));
+  const shellTest = (shell: string, name: string, run: () => void): void => {
+    it(`${shell} ${name}`, (t) => (isInstalled(shell) ? run() : cannotRun(t, `${shell} (completing commands)`)));
   };
 
-  story("bash", "asks the program", () => {
-    assert.match(printed("bash", ". ./kvorum.bash; complete -p kvorum"), /^complete -o default -C '?[^' ]+\/bin\/kvorum'? kvorum\n$/);
+  shellTest("bash", "delegates completion to the binary", () => {
+    assert.match(runScript("bash", ". ./kvorum.bash; complete -p kvorum"), /^complete -o default -C '?[^' ]+\/bin\/kvorum'? kvorum\n$/);
   });
 
-  story("fish", "completes commands with their help, then files", () => {
-    const completed = (line: string) => printed("fish", `source kvorum.fish; complete -C "${line}"`).trim();
+  shellTest("fish", "completes commands with descriptions, and file names", () => {
+    const completed = (line: string) => runScript("fish", `source kvorum.fish; complete -C "${line}"`).trim();
     assert.match(completed("kvorum keyg"), /^keygen\t\w.*$/);
     assert.equal(completed("kvorum validate kep"), "kept.json");
   });
 
-  /** Types a line and a tab into a zsh with these settings, and gives the line as it stands then. */
-  const typed = (settings: string, line: string): string => {
+  /** Types a line and a tab into zsh with the given settings, and returns the completed line. */
+  const completeInZsh = (settings: string, line: string): string => {
     const setup = `PS1=; autoload -U compinit; compinit -u -C; ${settings}\nshow() { echo "<$BUFFER>" }; zle -N show; bindkey '^G' show`;
     writeFileSync(join(folder, "setup.zsh"), setup);
     const script = `zmodload zsh/zpty; zpty -b z zsh -f -i; zpty -w z ". ./setup.zsh; echo READ''Y"; zpty -r -m z out '*READY*'
       zpty -w -n z $'${line}\\t\\a'; zpty -r -m z out '*<*>*'; print -r -- $out; zpty -d z`;
-    return /<(.*)>/.exec(printed("zsh", script))?.[1] ?? "";
+    return /<(.*)>/.exec(runScript("zsh", script))?.[1] ?? "";
   };
 
-  story("zsh", "completes commands and files, by the lines in .zshrc and by the function", () => {
+  shellTest("zsh", "completes commands and files through both .zshrc and the completion function", () => {
     for (const settings of ["source ./.zshrc", "fpath=(. $fpath); autoload -U _kvorum; compdef _kvorum kvorum"]) {
-      assert.equal(typed(settings, "kvorum keyg"), "kvorum keygen ");
-      assert.equal(typed(settings, "kvorum validate kep"), "kvorum validate kept.json ");
+      assert.equal(completeInZsh(settings, "kvorum keyg"), "kvorum keygen ");
+      assert.equal(completeInZsh(settings, "kvorum validate kep"), "kvorum validate kept.json ");
     }
   });
 });
 
-function isProgram(name: string): boolean {
+function isInstalled(name: string): boolean {
   return spawnSync(name, ["--version"]).error === undefined;
 }

@@ -7,7 +7,7 @@ import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Entry } from "../../../src/cluster/raft/index.ts";
 import { openLevel } from "../../../src/cluster/storage/index.ts";
-import { realPlatform } from "../../../src/lib/platform/index.ts";
+import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { assertEntries, batch, commands, hardState, metaAt } from "../../unit/cluster/storage/fixture.ts";
 
@@ -15,7 +15,7 @@ const [mount = ""] = process.argv.slice(2);
 const folder = join(mount, "data");
 const ballast = join(mount, "ballast");
 await writeFile(ballast, Buffer.alloc(20 * 1024 * 1024));
-const platform = realPlatform(new Scope(), { log: { level: "warn", write: (text) => void process.stderr.write(text) } });
+const platform = createRealPlatform(new Scope(), { log: { level: "warn", write: (text) => void process.stderr.write(text) } });
 
 const acknowledged: Entry[] = [];
 const storage = await openLevel({ platform, folder });

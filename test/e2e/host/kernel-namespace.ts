@@ -1,4 +1,5 @@
-// Runs in a network namespace of its own: a node whose kernel forwards connections, and a second machine with tasks and clients. Prints what it has seen as JSON.
+// Runs in its own network namespace. Simulates a node whose kernel forwards connections and a
+// second machine with tasks and clients, and prints the results as JSON.
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readlinkSync } from "node:fs";
@@ -7,12 +8,15 @@ import { createInterface } from "node:readline";
 import type { Backend } from "../../../src/agent/network/proxy/balancer.ts";
 import { KernelPath } from "../../../src/agent/network/proxy/kernel-path.ts";
 import type { KernelRoute } from "../../../src/agent/network/proxy/kernel-rules.ts";
-import { PathChoice } from "../../../src/agent/network/proxy/path-choice.ts";
-import { realPlatform } from "../../../src/lib/platform/index.ts";
+import { ForwardingPathSelector } from "../../../src/agent/network/proxy/path-choice.ts";
+import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { until } from "../../support/until.ts";
 
-/** Tasks answer with their port and the client's address. Each line of input is a client, and prints one line; `hold` keeps its connection until `release`. */
+/**
+ * Tasks respond with their port and the client's address. Each input line runs one client and
+ * prints one line. `hold` keeps its connection open until `release`.
+ */
 const MACHINE = `const net = require("node:net"), dgram = require("node:dgram");
 for (const port of [81, 82]) {
   net.createServer((socket) => socket.resume().write(port + " " + socket.remoteAddress)).listen(port, "::");
@@ -30,7 +34,7 @@ require("node:readline").createInterface(process.stdin).on("line", (line) => {
 console.log("up");`;
 
 const run = (program: string, ...args: readonly string[]): string => execFileSync(program, args, { encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
-/** Of everybody, and chains that somebody has made. */
+/** Returns all iptables rules and user-defined chains. */
 const rules = (): readonly string[] =>
   ["iptables-save", "ip6tables-save"].flatMap((program) =>
     run(program)
@@ -40,8 +44,8 @@ const rules = (): readonly string[] =>
 
 const machine = spawn("unshare", ["--net", process.execPath, "-e", MACHINE], { stdio: ["pipe", "pipe", "inherit"] });
 const answers = createInterface(machine.stdout)[Symbol.asyncIterator]();
-const there = (...args: readonly string[]): string => run("nsenter", "--net", "--target", String(machine.pid), ...args);
-const platform = realPlatform(new Scope(), { log: { level: "warn", write: (line) => console.error(line) } });
+const runOnPeer = (...args: readonly string[]): string => run("nsenter", "--net", "--target", String(machine.pid), ...args);
+const platform = createRealPlatform(new Scope(), { log: { level: "warn", write: (line) => console.error(line) } });
 const options = { ...platform, logger: platform.log.logger };
 const task = (port: number, host = "10.9.0.2"): Backend => ({ taskId: `${host}:${port}`, host, port, isHere: host === "10.9.0.1" });
 const route = (...backends: readonly Backend[]): KernelRoute => ({ protocol: "tcp", port: 8080, backends, isLocal: false, drainMs: 60_000 });
@@ -52,18 +56,18 @@ async function client(verb: "tcp" | "udp" | "hold" | "release", host = "10.9.0.1
 }
 
 async function clients(count: number, host?: string): Promise<readonly string[]> {
-  const said: string[] = [];
-  while (said.length < count) said.push(await client("tcp", host));
-  return said;
+  const responses: string[] = [];
+  while (responses.length < count) responses.push(await client("tcp", host));
+  return responses;
 }
 
 async function connectMachines(): Promise<void> {
   run("ip", "link", "set", "lo", "up");
-  await until("the tasks have a namespace of their own", () => readlinkSync(`/proc/${machine.pid}/ns/net`) !== readlinkSync("/proc/self/ns/net"));
+  await until("the tasks have their own network namespace", () => readlinkSync(`/proc/${machine.pid}/ns/net`) !== readlinkSync("/proc/self/ns/net"));
   run("ip", "link", "add", "here", "type", "veth", "peer", "name", "there", "netns", String(machine.pid));
   for (const [at, name, end] of [
     [run, "here", 1],
-    [there, "there", 2],
+    [runOnPeer, "there", 2],
   ] as const) {
     at("sysctl", "-qw", `net.ipv6.conf.${name}.accept_dad=0`);
     at("ip", "addr", "add", `10.9.0.${end}/24`, "dev", name);
@@ -71,28 +75,30 @@ async function connectMachines(): Promise<void> {
     at("ip", "link", "set", name, "up");
   }
   run("sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1");
-  // As the engine publishes the port of a container.
+  // Mimic the rules with which the engine publishes a container port.
   run("iptables", "-t", "nat", "-N", "DOCKER");
   run("iptables", "-t", "nat", "-A", "DOCKER", "!", "-i", "docker0", "-p", "tcp", "--dport", "49153", "-j", "DNAT", "--to-destination", "10.9.0.1:83");
   await answers.next();
 }
 
-async function turns(): Promise<unknown> {
+async function testRoundRobin(): Promise<unknown> {
   const both = ["10.9.0.2", "fd00:9::2"].flatMap((host) => [task(81, host), task(82, host)]);
   const killed = await KernelPath.open(options);
   await killed.update([route(...both)], { verify: false });
   const first = { four: await clients(4), six: await clients(4, "fd00:9::1") };
-  using next = await KernelPath.open(options); // the first one has been killed and has left its rules
+  // simulates a restart after a kill that left the rules in place
+  using next = await KernelPath.open(options);
   const meanwhile = await clients(1);
   await next.update([route(...both.slice(1))], { verify: false });
   return { versions: next.versions, ...first, meanwhile, after: await clients(2), calls: rules().filter((line) => line.includes("-j KVORUM-PUBLISH")).length };
 }
 
-async function losses(): Promise<Record<string, unknown>> {
+async function testBackendFailures(): Promise<Record<string, unknown>> {
   using kernel = await KernelPath.open(options);
-  await kernel.update([route(task(80), task(80, "10.9.0.3"))], { verify: false }); // the first refuses, the second is on a dead machine
+  // the first backend refuses connections; the second is on a dead machine
+  await kernel.update([route(task(80), task(80, "10.9.0.3"))], { verify: false });
   const waiting = client("hold");
-  await until("the client tries the second", () => run("conntrack", "-L").includes("src=10.9.0.3"));
+  await until("the client tries the second backend", () => run("conntrack", "-L").includes("src=10.9.0.3"));
   await kernel.update([route(task(81)), { ...route({ ...task(81), taskId: "udp" }), protocol: "udp" }], { verify: false });
   const retried = await waiting;
   const udp = [await client("udp")];
@@ -105,9 +111,9 @@ async function losses(): Promise<Record<string, unknown>> {
   return { retried, udp, busy };
 }
 
-async function automatic(): Promise<unknown> {
+async function testAutomaticPath(): Promise<unknown> {
   await once(createServer((socket) => socket.end(`83 ${socket.remoteAddress}`)).listen(83, "10.9.0.1"), "listening");
-  await using choice = new PathChoice({ ...options, path: "auto", keepRules: false });
+  await using choice = new ForwardingPathSelector({ ...options, path: "auto", keepRules: false });
   await choice.update((only) => (only === "local" ? [] : [route(task(81))]));
   const hadRules = rules().some((line) => line.includes("KVORUM"));
   await choice.update(() => [{ ...route(task(49153, "10.9.0.1")), isLocal: true }]);
@@ -117,7 +123,7 @@ async function automatic(): Promise<unknown> {
 try {
   await connectMachines();
   const before = rules();
-  const seen = { turns: await turns(), ...(await losses()), automatic: await automatic() };
+  const seen = { turns: await testRoundRobin(), ...(await testBackendFailures()), automatic: await testAutomaticPath() };
   console.log(JSON.stringify({ ...seen, end: { answer: await client("tcp"), restored: rules().join() === before.join() } }));
 } finally {
   machine.kill("SIGKILL");

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import type { ContainerSpec, TaskRow } from "../../../src/model/index.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { isAlive, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { isAlive, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { TestNode } from "../../unit/agent/tasks/node.ts";
 import { FakeServers, task } from "../../unit/agent/tasks/servers.ts";
@@ -14,13 +14,13 @@ const isLinux = process.platform === "linux";
 const isRoot = isLinux && process.getuid?.() === 0;
 
 describe("supervision of process tasks", () => {
-  const directory = scratchFolder("supervision");
+  const directory = createTempDirectory("supervision");
   const servers = new FakeServers();
   const node = new TestNode(servers, { engine: undefined, folder: directory, processes: true });
   after(async () => {
     await node.runner.removeAll();
     await node[Symbol.asyncDispose]();
-    removeFolder(directory);
+    removeDirectory(directory);
   });
 
   function start(args: readonly string[], spec: ContainerSpec = {}): TaskRow {

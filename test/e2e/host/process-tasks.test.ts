@@ -3,10 +3,10 @@ import { readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { RealLimitedGroups } from "../../../src/lib/platform/limited-groups.ts";
+import { RealCgroups } from "../../../src/lib/platform/cgroups.ts";
 import type { ContainerSpec, LogLine, SecretRow, TaskLogOptions, TaskRow, TaskStatus } from "../../../src/model/index.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { isAlive, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { isAlive, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { TestNode } from "../../unit/agent/tasks/node.ts";
 import { FakeServers, task } from "../../unit/agent/tasks/servers.ts";
@@ -14,8 +14,8 @@ import { FakeServers, task } from "../../unit/agent/tasks/servers.ts";
 const MS = 1e6;
 
 describe("process tasks", () => {
-  const folder = scratchFolder("tasks");
-  after(() => removeFolder(folder));
+  const folder = createTempDirectory("tasks");
+  after(() => removeDirectory(folder));
 
   /** Runs a test against a node with process tasks enabled, then removes all tasks. */
   const withNode = async (run: (servers: FakeServers, node: TestNode) => Promise<void>): Promise<void> => {
@@ -51,7 +51,7 @@ describe("process tasks", () => {
 
   it("reports a specific error for each kind of failure", () =>
     withNode(async (servers) => {
-      const ends = async (one: TaskRow): Promise<readonly string[]> => {
+      const runToEnd = async (one: TaskRow): Promise<readonly string[]> => {
         servers.assign(one);
         const { state, error } = await servers.ended(one.id);
         return [state, error];
@@ -64,17 +64,17 @@ describe("process tasks", () => {
       const failed = "starting process failed: ";
       try {
         const all = await Promise.all([
-          ends(script("exit 3")),
-          ends(script("exit 0")),
-          ends(task({ Image: "process" })),
-          ends(task({ Image: "process", Args: ["no-such-program"] })),
-          ends(task({ Image: "process", Args: ["./no-such-program"] })),
-          ends(script("exit 0", { Dir: "/no/such" })),
-          ends(script("exit 0", { User: "nobody-here" })),
-          ends(script("exit 0", { StopSignal: "SIGNOTHING" })),
-          ends(script("exit 0", {}, published)),
-          ends(script("exit 0", { Secrets: [{ SecretID: "gone", SecretName: "db-key", File: file }] })),
-          ends(task({ Image: "nginx" })),
+          runToEnd(script("exit 3")),
+          runToEnd(script("exit 0")),
+          runToEnd(task({ Image: "process" })),
+          runToEnd(task({ Image: "process", Args: ["no-such-program"] })),
+          runToEnd(task({ Image: "process", Args: ["./no-such-program"] })),
+          runToEnd(script("exit 0", { Dir: "/no/such" })),
+          runToEnd(script("exit 0", { User: "nobody-here" })),
+          runToEnd(script("exit 0", { StopSignal: "SIGNOTHING" })),
+          runToEnd(script("exit 0", {}, published)),
+          runToEnd(script("exit 0", { Secrets: [{ SecretID: "gone", SecretName: "db-key", File: file }] })),
+          runToEnd(task({ Image: "nginx" })),
         ]);
         assert.deepEqual(all, [
           ["failed", "task: non-zero exit (3)"],
@@ -108,14 +108,14 @@ describe("process tasks", () => {
       });
       servers.assign(one);
       await servers.reached(one.id, "running");
-      const [content, place = "", mode] = await until("the process has read the secret", () => {
+      const [content, secretsDir = "", mode] = await until("the process has read the secret", () => {
         const lines = readOutput(one).split("\n");
         return lines.length === 4 && lines;
       });
       assert.deepEqual([content, mode], ["open sesame", "400"]);
       servers.setDesiredState(one.id, "shutdown");
       await servers.reached(one.id, "shutdown");
-      assert.throws(() => readFileSync(join(place, "db/key")), { code: "ENOENT" });
+      assert.throws(() => readFileSync(join(secretsDir, "db/key")), { code: "ENOENT" });
     }));
 
   it("reports running once healthy and stops the process when it becomes unhealthy", () =>
@@ -207,7 +207,7 @@ describe("process tasks", () => {
       cannotRun(t, "root (processes as other users)");
       return;
     }
-    if ((await new RealLimitedGroups().checkLimits()) !== undefined) return cannotRun(t, "cgroups (limits of processes)");
+    if ((await new RealCgroups().checkLimits()) !== undefined) return cannotRun(t, "cgroups (limits of processes)");
     await withNode(async (servers) => {
       const limits = { Resources: { Limits: { MemoryBytes: 50 * 1024 * 1024, NanoCPUs: 5e8, Pids: 20 } }, ForceUpdate: 0 };
       const one = script("id -u; id -g; echo $HOME; sleep 1000", { User: "nobody" });

@@ -8,26 +8,26 @@ import { Devices } from "../../../src/agent/network/overlay/devices.ts";
 import type { EngineNetwork } from "../../../src/agent/network/overlay/engine-network.ts";
 import { Kernel } from "../../../src/agent/network/overlay/kernel.ts";
 import { VirtualAddresses } from "../../../src/agent/network/overlay/virtual-addresses.ts";
-import { type Processes, type RealPlatform, realPlatform } from "../../../src/lib/platform/index.ts";
+import { type Processes, type RealPlatform, createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import type { TrafficService } from "../../../src/model/index.ts";
-import { HandClock } from "../../support/hand-clock.ts";
+import { ManualClock } from "../../support/hand-clock.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { missingForNetworks } from "../../support/network.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { findMissingNetworkRequirement } from "../../support/network.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { TestLog } from "../../unit/api/consul/scripted-backend.ts";
 
-const missing = missingForNetworks();
+const missing = findMissingNetworkRequirement();
 const NETWORK: EngineNetwork = {
   ...{ id: "net", vxlanId: 7, port: 4789, mtu: 1450, local: "", subnets: ["10.0.0.0/24"], gateways: ["10.0.0.1/24"] },
   ...{ internal: false, encrypted: false },
 };
-/** Of the service. */
+/** The service's virtual IP. */
 const ADDRESS = "10.0.0.9";
 
-it("virtual addresses lead nowhere where the kernel refuses, which is tried again until the agent stops", async () => {
-  const clock = new HandClock();
+it("virtual IPs are disabled when kernel setup fails, and setup is retried until the agent stops", async () => {
+  const clock = new ManualClock();
   let runs = 0;
   const processes = {
     run: () => {
@@ -48,17 +48,17 @@ it("virtual addresses lead nowhere where the kernel refuses, which is tried agai
   await addresses.renew();
   await addresses.update({ whole: true, services: [], removed: [] }, "here");
   assert.deepEqual([addresses.path, addresses.work, runs], ["none", false, 2]);
-  clock.turn(10_000);
-  await until("it is tried again", () => clock.timers === 2);
+  clock.advanceTo(10_000);
+  await until("setup is retried", () => clock.timers === 2);
   assert.equal(runs, 3);
   await addresses[Symbol.asyncDispose]();
-  clock.turn(60_000);
+  clock.advanceTo(60_000);
   assert.equal(runs, 3);
 });
 
-/** Containers stand for a network namespace each, on a host that is one itself. */
-describe("virtual addresses in the kernel", { timeout: 60_000 }, () => {
-  const folder = scratchFolder("v");
+/** The host and each container are simulated by network namespaces. */
+describe("virtual IPs in the kernel", { timeout: 60_000 }, () => {
+  const folder = createTempDirectory("v");
   const scope = new Scope();
   let host: RunningProgram | undefined;
   let platform: RealPlatform | undefined;
@@ -75,23 +75,23 @@ describe("virtual addresses in the kernel", { timeout: 60_000 }, () => {
     if (missing !== undefined) return;
     const prepare = "mount --make-rprivate / && mount -t tmpfs tmpfs /run && ip link set lo up && touch /run/ready && exec sleep 1000";
     host = new RunningProgram({ command: "unshare", args: ["--net", "--mount", "sh", "-c", prepare], logFile: join(folder, "host.log") });
-    await until("the host is there", () =>
+    await until("the host is ready", () =>
       run("cat", "/run/ready").then(
         () => true,
         () => false,
       ),
     );
-    platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
+    platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
   });
   after(async () => {
     await scope[Symbol.asyncDispose]();
     for (const name of containers) for (const pid of (await run("ip", "netns", "pids", name)).match(/\d+/g) ?? []) process.kill(Number(pid));
     await host?.kill();
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
-  /** As an agent begins, beside what an earlier one has left. */
-  async function begin(): Promise<{ readonly devices: Devices; readonly addresses: VirtualAddresses }> {
+  /** Simulates an agent start on top of the state left by a previous run. */
+  async function startAgent(): Promise<{ readonly devices: Devices; readonly addresses: VirtualAddresses }> {
     assert(platform !== undefined && host !== undefined);
     const { processes, clock, log } = platform;
     const there: Processes = {
@@ -108,8 +108,8 @@ describe("virtual addresses in the kernel", { timeout: 60_000 }, () => {
     return { devices, addresses };
   }
 
-  /** A container that says its name on port 80. */
-  async function start(devices: Devices, name: string, address: string): Promise<void> {
+  /** Starts a container that serves its name on port 80. */
+  async function startContainer(devices: Devices, name: string, address: string): Promise<void> {
     const device = await devices.attach(NETWORK, name, undefined);
     await run("ip", "netns", "add", name);
     containers.push(name);
@@ -130,30 +130,30 @@ describe("virtual addresses in the kernel", { timeout: 60_000 }, () => {
     return { whole: false, services: [{ id: "s", name: "web", labels: {}, ports: [], virtualIps, tasks: rows }], removed: [] };
   };
 
-  it("lead to each task in turn, follow changes, and outlive the agent", async (t: TestContext) => {
+  it("round-robin across tasks, track changes and survive an agent restart", async (t: TestContext) => {
     if (missing !== undefined) return cannotRun(t, missing);
-    const first = await begin();
+    const first = await startAgent();
     assert.equal(first.addresses.path, "kernel");
-    await start(first.devices, "a", "10.0.0.2");
-    await start(first.devices, "b", "10.0.0.3");
-    const said = async (container: string): Promise<string> => {
+    await startContainer(first.devices, "a", "10.0.0.2");
+    await startContainer(first.devices, "b", "10.0.0.3");
+    const collectResponses = async (container: string): Promise<string> => {
       const ask = `printf 'GET / HTTP/1.0\\r\\n\\r\\n' | timeout 2 busybox nc ${ADDRESS} 80 2> /dev/null | tail -n 1 | grep . || printf -`;
       return (await inside(container, "sh", "-c", `for time in 1 2 3 4; do ${ask}; done`)).replaceAll("\n", "");
     };
 
     await first.addresses.update(web("10.0.0.2", "10.0.0.3"), "here");
-    assert.deepEqual([first.addresses.work, await said("a"), await said("b")], [true, "abab", "abab"]);
+    assert.deepEqual([first.addresses.work, await collectResponses("a"), await collectResponses("b")], [true, "abab", "abab"]);
     await first.addresses.update(web("10.0.0.3"), "here");
-    assert.deepEqual([await said("a"), await said("b")], ["bbbb", "bbbb"]);
+    assert.deepEqual([await collectResponses("a"), await collectResponses("b")], ["bbbb", "bbbb"]);
     assert.match(await run("ip", "netns", "exec", "kvorum", "iptables-save", "-t", "raw"), /-d 10\.0\.0\.9\/32 -p udp -j CT --zone-orig 1/);
 
     await first.addresses[Symbol.asyncDispose]();
-    const second = await begin();
-    assert.equal(await said("a"), "bbbb", "before the cluster has said anything");
-    const counted = (): Promise<string> => run("ip", "netns", "exec", "kvorum", "iptables", "-t", "nat", "-vnL", `KVORUM-${ADDRESS}`);
-    const before = await counted();
+    const second = await startAgent();
+    assert.equal(await collectResponses("a"), "bbbb", "rules remain before the first update from the cluster");
+    const readCounters = (): Promise<string> => run("ip", "netns", "exec", "kvorum", "iptables", "-t", "nat", "-vnL", `KVORUM-${ADDRESS}`);
+    const before = await readCounters();
     await second.addresses.update(web("10.0.0.3"), "here");
-    assert.equal(await counted(), before, "the rule was not written again");
+    assert.equal(await readCounters(), before, "the rule was not rewritten");
     await second.addresses.update({ whole: true, services: [], removed: [] }, "here");
     assert.doesNotMatch(await run("ip", "netns", "exec", "kvorum", "iptables-save"), /10\.0\.0/);
     assert.doesNotMatch(await run("ip", "-n", "kvorum", "addr"), /10\.0\.0\.9/);

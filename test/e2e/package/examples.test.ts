@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { promisify } from "node:util";
 import { type Agent, startAgent } from "../../../src/index.ts";
-import { ROOT, textOf } from "../../architecture/files.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { ROOT, readProjectFile } from "../../architecture/files.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 
 describe("the examples", () => {
@@ -15,11 +15,11 @@ describe("the examples", () => {
 
   before(async () => {
     agent = await startAgent();
-    folder = scratchFolder("examples");
+    folder = createTempDirectory("examples");
   });
   after(async () => {
     await agent[Symbol.asyncDispose]();
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
   function start(example: string, ...args: readonly string[]): RunningProgram {
@@ -30,19 +30,19 @@ describe("the examples", () => {
       env: { KVORUM_HTTP_ADDR: agent.httpAddress },
     });
   }
-  const says = (program: RunningProgram, text: string): Promise<true> =>
-    until(`an example says "${text}"`, () => {
+  const waitForOutput = (program: RunningProgram, text: string): Promise<true> =>
+    until(`the example prints "${text}"`, () => {
       if (program.log().includes(text)) return true;
       if (program.running) return false;
-      throw new Error(`it ended: ${program.log()}`);
+      throw new Error(`the example exited: ${program.log()}`);
     });
   async function interrupt(program: RunningProgram): Promise<void> {
     program.signal("SIGINT");
     assert.deepEqual(await program.exited, { code: 0, signal: null }, program.log());
   }
 
-  it("are all told of in their README", () => {
-    const listed = [...textOf("examples/README.md").matchAll(/\]\(([^)]+)\)/g)].map(([, name]) => name);
+  it("are all listed in their README", () => {
+    const listed = [...readProjectFile("examples/README.md").matchAll(/\]\(([^)]+)\)/g)].map(([, name]) => name);
     assert.deepEqual(
       listed.sort(),
       readdirSync(join(ROOT, "examples"))
@@ -51,34 +51,34 @@ describe("the examples", () => {
     );
   });
 
-  it("follow a key", async () => {
+  it("watch a key", async () => {
     const program = start("watch-key.ts", "config/limit");
-    await says(program, "config/limit is not there");
+    await waitForOutput(program, "config/limit is not there");
     await agent.client().kv.put("config/limit", "10");
-    await says(program, "config/limit = 10");
+    await waitForOutput(program, "config/limit = 10");
     await interrupt(program);
   });
 
-  it("elect a leader, and another one when it ends", async () => {
+  it("elect a leader and fail over when it exits", async () => {
     const programs = ["one", "two"].map((name) => start("leader-election.ts", name));
-    await Promise.all(programs.map((program) => says(program, "waits")));
-    const leader = await until("one leads", () => programs.find((program) => program.log().includes("leads")));
+    await Promise.all(programs.map((program) => waitForOutput(program, "waits")));
+    const leader = await until("a leader is elected", () => programs.find((program) => program.log().includes("leads")));
     const [other] = programs.filter((program) => program !== leader);
     assert(other !== undefined && !other.log().includes("leads"));
     await interrupt(leader);
-    await says(other, "leads");
+    await waitForOutput(other, "leads");
     await interrupt(other);
   });
 
-  it("register a service, and take it out again", async () => {
+  it("register and deregister a service", async () => {
     const program = start("register-service.ts");
-    await says(program, "1 instances of web");
+    await waitForOutput(program, "1 instances of web");
     await interrupt(program);
     assert.deepEqual(await agent.client().json("GET", "/v1/catalog/service/web"), []);
   });
 
-  it("test with an agent of their own", async () => {
-    const { NODE_TEST_CONTEXT: _, ...env } = process.env; // the example is a test run of its own
+  it("run a test with an embedded agent", async () => {
+    const { NODE_TEST_CONTEXT: _, ...env } = process.env; // the example is a separate test run
     const { stdout } = await promisify(execFile)(process.execPath, ["--import", "tsx", "--test", "--test-reporter=tap", "examples/agent-in-a-test.test.ts"], {
       cwd: ROOT,
       env,

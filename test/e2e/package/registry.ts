@@ -3,9 +3,9 @@ import { existsSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { join } from "node:path";
-import { ROOT, textOf } from "../../architecture/files.ts";
+import { ROOT, readProjectFile } from "../../architecture/files.ts";
 
-interface Locked {
+interface LockedPackage {
   /** Relative to the checkout. A package with several versions has one directory for each. */
   readonly path: string;
   readonly version: string;
@@ -14,8 +14,8 @@ interface Locked {
 }
 
 /**
- * A package registry of the packages that this checkout has installed, so that npm can install what depends on them without a network. Packages for other
- * systems are listed, so that npm passes them over by itself.
+ * An npm registry that serves this checkout's installed packages, so that npm can install offline.
+ * Packages for other platforms are listed too, so that npm skips them as usual.
  */
 export class LocalRegistry implements AsyncDisposable {
   readonly #server = createServer((request, response) => {
@@ -31,10 +31,10 @@ export class LocalRegistry implements AsyncDisposable {
       response.end(execFileSync("tar", ["-C", join(ROOT, first.path), "--exclude=./node_modules", "-czf", "-", "."], { maxBuffer: 1 << 28 }));
     }
   });
-  readonly #packages: readonly Locked[];
+  readonly #packages: readonly LockedPackage[];
 
   private constructor() {
-    const { packages } = JSON.parse(textOf("package-lock.json")) as { readonly packages: Readonly<Record<string, Locked>> };
+    const { packages } = JSON.parse(readProjectFile("package-lock.json")) as { readonly packages: Readonly<Record<string, LockedPackage>> };
     this.#packages = Object.entries(packages).map(([path, locked]) => ({ ...locked, path }));
   }
 
@@ -48,9 +48,9 @@ export class LocalRegistry implements AsyncDisposable {
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  #describe(name: string, { path: directory, version, os, cpu }: Locked): unknown {
+  #describe(name: string, { path: directory, version, os, cpu }: LockedPackage): unknown {
     const path = join(directory, "package.json");
-    const manifest = existsSync(join(ROOT, path)) ? JSON.parse(textOf(path)) : { name, version, os, cpu };
+    const manifest = existsSync(join(ROOT, path)) ? JSON.parse(readProjectFile(path)) : { name, version, os, cpu };
     return { ...manifest, dist: { tarball: `${this.url}/${name}/-/${version}.tgz` } };
   }
 

@@ -7,38 +7,38 @@ import { promisify } from "node:util";
 import { ROOT } from "../../architecture/files.ts";
 import { freeLoopback } from "../../support/addresses.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
-import { putDebian } from "../docker/base-image.ts";
+import { installDebianRoot } from "../docker/base-image.ts";
 
 const run = promisify(execFile);
 const missingForDebian = !existsSync("/usr/bin/dpkg-query") ? "Debian" : process.getuid?.() === 0 ? undefined : "root";
 
 describe("a release", () => {
   let folder = "";
-  const made = (ending: string): string => {
+  const findArtifact = (ending: string): string => {
     const name = readdirSync(join(folder, "one")).find((file) => file.endsWith(ending));
     assert(name !== undefined, `a release has a file that ends in ${ending}`);
     return join(folder, "one", name);
   };
 
   before(async () => {
-    folder = scratchFolder("release");
+    folder = createTempDirectory("release");
     const release = (name: string) => run(process.execPath, ["--import", "tsx", "scripts/release.ts", "--fast", join(folder, name)], { cwd: ROOT });
     await Promise.all([release("one"), release("two")]);
   });
-  after(() => removeFolder(folder));
+  after(() => removeDirectory(folder));
 
-  it("is the same bytes each time, with checksums that are right", () => {
+  it("is reproducible and has valid checksums", () => {
     const [one, two] = ["one", "two"].map((name) => readFileSync(join(folder, name, "SHA256SUMS"), "utf8"));
     assert.equal(one, two);
     execFileSync("sha256sum", ["--check", "--strict", "--quiet", "SHA256SUMS"], { cwd: join(folder, "one") });
   });
 
-  it("runs from an empty folder on a machine without Node", async () => {
+  it("runs from an empty directory on a machine without Node", async () => {
     const empty = join(folder, "empty");
     mkdirSync(empty);
-    execFileSync("tar", ["-xzf", made(".tar.gz"), "-C", empty, "--strip-components=1"]);
+    execFileSync("tar", ["-xzf", findArtifact(".tar.gz"), "-C", empty, "--strip-components=1"]);
     const kvorum = join(empty, "bin/kvorum");
     const address = `${await freeLoopback()}.1`;
     const env = { PATH: join(folder, "nothing"), KVORUM_HTTP_ADDR: `${address}:8500` };
@@ -59,7 +59,7 @@ describe("a release", () => {
 
   it("contains no build scripts or native modules for another C library", (t) => {
     if (!existsSync("/usr/bin/dpkg-deb")) return cannotRun(t, "dpkg-deb (the Debian package)");
-    const modules = execFileSync("dpkg-deb", ["--contents", made(".deb")], { encoding: "utf8" })
+    const modules = execFileSync("dpkg-deb", ["--contents", findArtifact(".deb")], { encoding: "utf8" })
       .split("\n")
       .filter((line) => line.includes("/node_modules/"));
     assert(modules.some((line) => line.endsWith(".node")));
@@ -69,14 +69,14 @@ describe("a release", () => {
     );
   });
 
-  it("installs on a Debian without Node, and goes again", (t) => {
+  it("installs, upgrades and uninstalls on Debian without Node", (t) => {
     if (missingForDebian !== undefined) return cannotRun(t, `${missingForDebian} (installing the package for Debian)`);
     const root = join(folder, "root");
     const inside = (...words: readonly string[]): string => execFileSync("chroot", [root, ...words], { encoding: "utf8", env: { PATH: "/usr/sbin:/usr/bin" } });
-    putDebian(root, ["passwd", "libstdc++6"]);
+    installDebianRoot(root, ["passwd", "libstdc++6"]);
     const dpkg = (...words: readonly string[]): string => execFileSync("dpkg", [`--root=${root}`, ...words], { encoding: "utf8", stdio: "pipe" });
 
-    dpkg("--install", made(".deb"));
+    dpkg("--install", findArtifact(".deb"));
     for (const name of [
       "lib/systemd/system/kvorum.service",
       "lib/systemd/system/kvorum-tasks.service",
@@ -96,17 +96,17 @@ describe("a release", () => {
     }
 
     inside("chmod", "600", "/etc/kvorum/kvorum.hcl");
-    dpkg("--install", made(".deb"));
+    dpkg("--install", findArtifact(".deb"));
     assert.equal(inside("stat", "-c", "%a", "/etc/kvorum/kvorum.hcl"), "600\n", "an upgrade keeps the administrator's permissions");
     inside("mv", "/etc/kvorum/kvorum.hcl", "/etc/kvorum/server.hcl");
-    dpkg("--install", made(".deb"));
+    dpkg("--install", findArtifact(".deb"));
 
     const enabled = "/etc/systemd/system/multi-user.target.wants";
     inside("mkdir", "-p", enabled);
     inside("ln", "-s", "/usr/lib/systemd/system/kvorum.service", enabled);
     dpkg("--remove", "kvorum");
     assert.match(inside("ls", enabled), /kvorum.service/);
-    assert(existsSync(join(root, "etc/kvorum/server.hcl")) && existsSync(join(root, "var/lib/kvorum")), "settings and data stay");
+    assert(existsSync(join(root, "etc/kvorum/server.hcl")) && existsSync(join(root, "var/lib/kvorum")), "configuration and data are kept");
     dpkg("--purge", "kvorum");
     assert.doesNotMatch(inside("ls", enabled), /kvorum.service/);
     assert(!existsSync(join(root, "etc/kvorum")) && !existsSync(join(root, "var/lib/kvorum")) && !existsSync(join(root, "usr/lib/kvorum")));

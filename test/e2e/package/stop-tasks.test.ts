@@ -6,7 +6,7 @@ import { describe, it } from "node:test";
 import { promisify } from "node:util";
 import { ROOT } from "../../architecture/files.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { isAlive, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { isAlive, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { until } from "../../support/until.ts";
 import { TestNode } from "../../unit/agent/tasks/node.ts";
 import { FakeServers, task } from "../../unit/agent/tasks/servers.ts";
@@ -14,8 +14,8 @@ import { FakeServers, task } from "../../unit/agent/tasks/servers.ts";
 describe("the script that stops process tasks at shutdown", () => {
   it("uses each task's own stop signal and grace period", async (t) => {
     if (process.platform !== "linux") return cannotRun(t, "Linux (the systemd units)");
-    const data = scratchFolder("shutdown");
-    t.after(() => removeFolder(data));
+    const data = createTempDirectory("shutdown");
+    t.after(() => removeDirectory(data));
     const script = (traps: string): readonly string[] => ["sh", "-c", `${traps}; echo ready; while :; do sleep 0.1; done`];
     const graceful = task({ Image: "process", Args: script("trap 'sleep 1; exit 5' USR1"), StopSignal: "SIGUSR1", StopGracePeriod: 600e9 });
     const stubborn = task({ Image: "process", Args: script("trap '' TERM"), StopGracePeriod: 1e9 });

@@ -3,24 +3,24 @@ import { type SpawnSyncReturns, spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { fillAddress, type NetInterface } from "../../../src/daemon/config/index.ts";
+import { expandAddressTemplate, type NetInterface } from "../../../src/daemon/config/index.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
-import { peer } from "../../support/programs.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { findPeerProgram } from "../../support/programs.ts";
 
-const consul = peer("usr/bin/consul");
+const consul = findPeerProgram("usr/bin/consul");
 
-function at(name: string, address: string, prefixLength: number, defaultRoute = false): NetInterface {
+function createInterface(name: string, address: string, prefixLength: number, defaultRoute = false): NetInterface {
   const family = address.includes(":") ? (6 as const) : (4 as const);
   return { name, address, family, prefixLength, loopback: name === "lo", defaultRoute };
 }
 
 const INTERFACES = [
-  at("lo", "127.0.0.1", 8),
-  at("eth0", "10.0.0.5", 24, true),
-  at("eth0", "2001:db8::5", 64, true),
-  at("eth1", "192.168.7.2", 16),
-  at("eth2", "203.0.113.9", 24),
+  createInterface("lo", "127.0.0.1", 8),
+  createInterface("eth0", "10.0.0.5", 24, true),
+  createInterface("eth0", "2001:db8::5", 64, true),
+  createInterface("eth1", "192.168.7.2", 16),
+  createInterface("eth2", "203.0.113.9", 24),
 ];
 
 describe("fillAddress (go-sockaddr templates)", () => {
@@ -63,13 +63,13 @@ describe("fillAddress (go-sockaddr templates)", () => {
     ["{{ . | offset -1 | attr `name` }}", "eth2"],
   ];
   for (const [template, filled] of cases)
-    it(`fills in ${template}`, () =>
+    it(`expands ${template}`, () =>
       assert.equal(
-        fillAddress(template, () => INTERFACES),
+        expandAddressTemplate(template, () => INTERFACES),
         filled,
       ));
 
-  const faults: readonly (readonly [template: string, message: RegExp])[] = [
+  const errorCases: readonly (readonly [template: string, message: RegExp])[] = [
     ["{{ GetPrivateI }}", /function "GetPrivateI" not defined/],
     ["{{ GetAllInterfaces | frob }}", /function "frob" not defined/],
     ['{{ GetAllInterfaces | include "name" "(" }}', /not a regular expression/],
@@ -93,31 +93,31 @@ describe("fillAddress (go-sockaddr templates)", () => {
     ["{{ $y }}", /undefined variable "\$y"/],
     [`{{ ${"(".repeat(200)}GetPrivateIP${")".repeat(200)} }}`, /nested deeper than 100 levels/],
   ];
-  for (const [template, message] of faults)
-    it(`refuses ${template}`, () => assert.throws(() => fillAddress(template, () => INTERFACES), { name: "ConfigError", message }));
+  for (const [template, message] of errorCases)
+    it(`rejects ${template}`, () => assert.throws(() => expandAddressTemplate(template, () => INTERFACES), { name: "ConfigError", message }));
 
   for (const template of ['{{ "a" | }}', '{{ "a"   -}} ', "{{ if false }}b{{ else if false }}c{{ else }}a{{ end }}"])
     it(`evaluates ${template} as Go does`, () =>
       assert.equal(
-        fillAddress(template, () => INTERFACES),
+        expandAddressTemplate(template, () => INTERFACES),
         "a",
       ));
 
-  it("looks at all interfaces, large networks first, where no default route is known", () => {
+  it("considers all interfaces, largest network first, when there is no default route", () => {
     assert.equal(
-      fillAddress("{{ GetPrivateIP }} {{ GetDefaultInterfaces | attr `name` }}", () => INTERFACES.map((one) => ({ ...one, defaultRoute: false }))),
+      expandAddressTemplate("{{ GetPrivateIP }} {{ GetDefaultInterfaces | attr `name` }}", () => INTERFACES.map((one) => ({ ...one, defaultRoute: false }))),
       "192.168.7.2 eth0",
     );
   });
 
-  it("is filled in as by Consul 1.8.7", (t) => {
-    if (consul === undefined) return cannotRun(t, "consul 1.8.7, to fill in templates beside us (scripts/peers)");
-    const folder = scratchFolder("templates");
-    const loopback = [at("lo", "127.0.0.1", 8), at("lo", "::1", 128)].map((one) => ({
+  it("produces the same results as Consul 1.8.7", (t) => {
+    if (consul === undefined) return cannotRun(t, "consul 1.8.7, to compare template expansion (scripts/peers)");
+    const folder = createTempDirectory("templates");
+    const loopback = [createInterface("lo", "127.0.0.1", 8), createInterface("lo", "::1", 128)].map((one) => ({
       ...one,
       flags: { up: true, broadcast: false, pointToPoint: false, multicast: false },
     }));
-    // Both machines have these two; what else there is differs.
+    // Use only the two loopback addresses, because other interfaces vary between machines.
     const lists = [
       ...["address", "binary", "first_usable", "hex", "last_usable", "mask_bits", "netmask", "network", "port", "size", "string", "type", "name", "flags"].map(
         (name) => `join "${name}" ","`,
@@ -136,13 +136,13 @@ describe("fillAddress (go-sockaddr templates)", () => {
         const { stderr }: SpawnSyncReturns<string> = spawnSync(consul, ["validate", path], { encoding: "utf8" });
         const theirs: string | undefined = /invalid ip address: (.*)/.exec(stderr)?.[1];
         assert.equal(
-          fillAddress(template, () => loopback),
+          expandAddressTemplate(template, () => loopback),
           theirs,
           template,
         );
       }
     } finally {
-      removeFolder(folder);
+      removeDirectory(folder);
     }
   });
 });

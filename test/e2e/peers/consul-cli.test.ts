@@ -4,76 +4,76 @@ import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
-import { PROGRAM, peer } from "../../support/programs.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
+import { PROGRAM, findPeerProgram } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { CONVERSATION } from "../../unit/cli/conversation.ts";
 import { kvorum, type Outcome } from "../../unit/cli/support.ts";
 
-const consul = peer("usr/bin/consul");
-const MISSING = "consul 1.8.7, to compare the command line with word for word (scripts/peers)";
+const consul = findPeerProgram("usr/bin/consul");
+const MISSING = "consul 1.8.7, to compare CLI output (scripts/peers)";
 
-/** Lines that ask nobody, or nobody who is there, say the same whoever the agent is. */
-const ASKS_NOBODY = (line: readonly string[]): boolean => line.includes("-http-addr=127.0.0.1:1") || line.includes("validate");
+/** Reports whether a command never reaches an agent, so its output is the same for any agent. */
+const isAgentIndependent = (line: readonly string[]): boolean => line.includes("-http-addr=127.0.0.1:1") || line.includes("validate");
 
 for (const { agent, program, lines } of [
   { agent: "Consul", program: consul, lines: CONVERSATION },
-  { agent: "Kvorum", program: PROGRAM, lines: CONVERSATION.filter((line) => !ASKS_NOBODY(line)) },
+  { agent: "Kvorum", program: PROGRAM, lines: CONVERSATION.filter((line) => !isAgentIndependent(line)) },
 ]) {
-  describe(`the command line beside Consul's own, on an agent of ${agent}`, () => {
+  describe(`the CLI compared with Consul's, against a ${agent} agent`, () => {
     let folder = "";
     let address = "";
     let running: RunningProgram | undefined;
 
     before(async () => {
       if (consul === undefined || program === undefined) return;
-      folder = scratchFolder("peer");
+      folder = createTempDirectory("peer");
       address = `${await freeLoopback()}.1`;
       running = new RunningProgram({
         command: program,
         args: ["agent", "-dev", `-bind=${address}`, `-client=${address}`, "-node=peer"],
         logFile: join(folder, "log"),
       });
-      await until("the agent leads", async () => ((await (await fetch(`http://${address}:8500/v1/status/leader`)).json()) as string) !== "");
+      await until("the agent is the leader", async () => ((await (await fetch(`http://${address}:8500/v1/status/leader`)).json()) as string) !== "");
       await until(
-        "the agent knows itself",
+        "the agent is in the catalog",
         async () => ((await (await fetch(`http://${address}:8500/v1/catalog/nodes`)).json()) as readonly unknown[]).length === 1,
       );
     });
 
     after(async () => {
       await running?.kill();
-      if (folder !== "") removeFolder(folder);
+      if (folder !== "") removeDirectory(folder);
     });
 
     for (const line of lines) {
-      it(`says the same to ${line.join(" ")}`, async (t) => {
+      it(`prints the same output for ${line.join(" ")}`, async (t) => {
         if (consul === undefined) return cannotRun(t, MISSING);
         const env = { CONSUL_HTTP_ADDR: `${address}:8500` };
-        const words = (name: string): string[] => line.map((word) => placed(word, { name, address, folder }));
-        const theirs = await consulSays(words("P1"), env);
+        const words = (name: string): string[] => line.map((word) => substitutePlaceholders(word, { name, address, folder }));
+        const theirs = await runConsul(words("P1"), env);
         const ours = await kvorum(words("P2"), { env });
-        assert.deepEqual(plain(ours), plain(theirs));
+        assert.deepEqual(normalizeOutcome(ours), normalizeOutcome(theirs));
       });
     }
   });
 }
 
-describe("the help of commands beside Consul's own", () => {
+describe("command help compared with Consul's", () => {
   const commands =
     "catalog nodes,catalog services,event,exec,keyring,kv get,kv put,lock,maint,members,monitor,operator autopilot set-config,services register,watch";
   for (const command of commands.split(",")) {
     it(`has the same flags for ${command}`, async (t) => {
       if (consul === undefined) return cannotRun(t, MISSING);
       const argv = [...command.split(" "), "-h"];
-      const flagsIn = ({ code, out }: Outcome): readonly (string | number)[] => [code, ...out.split("\n").filter((line) => line.startsWith("  -"))];
-      assert.deepEqual(flagsIn(await kvorum(argv)), flagsIn(await consulSays(argv, {})));
+      const extractFlags = ({ code, out }: Outcome): readonly (string | number)[] => [code, ...out.split("\n").filter((line) => line.startsWith("  -"))];
+      assert.deepEqual(extractFlags(await kvorum(argv)), extractFlags(await runConsul(argv, {})));
     });
   }
 });
 
-/** A word of the conversation with its own keys, address and folder. */
-function placed(word: string, { name, address, folder }: { readonly name: string; readonly address: string; readonly folder: string }): string {
+/** Substitutes the key prefix, address and directory placeholders in an argument. */
+function substitutePlaceholders(word: string, { name, address, folder }: { readonly name: string; readonly address: string; readonly folder: string }): string {
   return word
     .replace("ADDRESS", address)
     .replace(/^(\/?)P(?=[/-]|$)/, `$1${name}`)
@@ -84,12 +84,12 @@ function placed(word: string, { name, address, folder }: { readonly name: string
     .replace("SCRATCH", folder);
 }
 
-/** Without what must differ: the two sets of keys, indexes, times and counts. */
-function plain({ code, out, err }: Outcome): Outcome {
-  return { code, out: masked(out), err: masked(err) };
+/** Masks the values that are expected to differ: key prefixes, indexes, times and counts. */
+function normalizeOutcome({ code, out, err }: Outcome): Outcome {
+  return { code, out: maskVolatile(out), err: maskVolatile(err) };
 }
 
-function masked(text: string): string {
+function maskVolatile(text: string): string {
   return text
     .replace(/P[12](?=[/.\s"-]|$)/g, "P")
     .replace(/Event ID: [0-9a-f-]{36}/g, "Event ID: N")
@@ -103,9 +103,9 @@ function masked(text: string): string {
     .replace(/(goroutines|_queue|_time|last_snapshot_term) = \d+/g, "$1 = N");
 }
 
-function consulSays(argv: readonly string[], env: Readonly<Record<string, string>>): Promise<Outcome> {
+function runConsul(argv: readonly string[], env: Readonly<Record<string, string>>): Promise<Outcome> {
   return new Promise((resolve) => {
-    // hundreds of short runs: none lives long enough to collect garbage
+    // Disable GC: these hundreds of runs are too short to need it.
     const child = spawn(consul ?? "", argv, { env: { ...process.env, GOGC: "off", GOMAXPROCS: "1", ...env }, stdio: ["ignore", "pipe", "pipe"] });
     let out = "";
     let err = "";

@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it, type TestContext } from "node:test";
 import { cannotRun } from "../../support/missing.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { queryDns, type TestDnsResponse } from "../../unit/api/dns/client.ts";
@@ -13,7 +13,7 @@ const DNSMASQ = "/usr/sbin/dnsmasq";
 const PORT = 5353;
 
 describe("dnsmasq forwarding a domain to the agent", () => {
-  const directory = scratchFolder("dnsmasq");
+  const directory = createTempDirectory("dnsmasq");
   let agent: DnsAgent;
   let dnsmasq: RunningProgram | undefined;
   let address = "";
@@ -38,15 +38,15 @@ describe("dnsmasq forwarding a domain to the agent", () => {
     args.push(`--listen-address=${address}`, `--port=${PORT}`, "--edns-packet-max=4096", `--server=/consul/${upstream}`, `--rev-server=10.0.0.0/8,${upstream}`);
     if (process.getuid?.() === 0) args.push("--user=root");
     dnsmasq = new RunningProgram({ command: DNSMASQ, args, logFile: join(directory, "log") });
-    await until("dnsmasq responds", async () => (await asked("A n1.node.consul", 1_000))?.answer.length === 1);
+    await until("dnsmasq responds", async () => (await query("A n1.node.consul", 1_000))?.answer.length === 1);
   });
   after(async () => {
     await dnsmasq?.kill();
     await agent?.[Symbol.asyncDispose]();
-    removeFolder(directory);
+    removeDirectory(directory);
   });
 
-  function asked(text: string, timeoutMs?: number): Promise<TestDnsResponse | undefined> {
+  function query(text: string, timeoutMs?: number): Promise<TestDnsResponse | undefined> {
     return queryDns({ server: address, port: PORT, text }, timeoutMs);
   }
 
@@ -74,7 +74,7 @@ describe("dnsmasq forwarding a domain to the agent", () => {
   ];
   for (const [question, head, answers] of ROWS) {
     itWithDnsmasq(`forwards the response to ${question}`, async () => {
-      const response = await asked(question);
+      const response = await query(question);
       assert.match(response?.head ?? "", head);
       assert.equal(response?.answer.length, answers);
     });
@@ -87,16 +87,16 @@ describe("dnsmasq forwarding a domain to the agent", () => {
       });
     for (let round = 1; round <= 5; round++) {
       await register(round);
-      assert.equal((await asked("A web.service.consul edns=1232"))?.answer.length, 4);
+      assert.equal((await query("A web.service.consul edns=1232"))?.answer.length, 4);
       await agent.api.json("PUT", "/v1/catalog/deregister", { body: JSON.stringify({ Node: "n4", ServiceID: "web4" }) });
-      assert.equal((await asked("A web.service.consul edns=1232"))?.answer.length, 3);
+      assert.equal((await query("A web.service.consul edns=1232"))?.answer.length, 3);
     }
   });
 
   itWithDnsmasq("caches a response for its TTL", async () => {
-    const first = await asked("A db.service.consul edns=1232");
+    const first = await query("A db.service.consul edns=1232");
     await agent.api.json("PUT", "/v1/catalog/deregister", { body: JSON.stringify({ Node: "n1", ServiceID: "db1" }) });
-    const second = await asked("A db.service.consul edns=1232");
+    const second = await query("A db.service.consul edns=1232");
     assert.match(first?.answer[0] ?? "", /^db\.service\.consul 60 IN A 10\.9\.0\.1$/);
     assert.match(second?.answer[0] ?? "", /^db\.service\.consul (60|[1-5]\d) IN A 10\.9\.0\.1$/);
   });

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, it, type TestContext } from "node:test";
 import { Api } from "../../support/api.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { DnsAgent } from "../../unit/api/dns/recording.ts";
@@ -13,14 +13,14 @@ import { DnsAgent } from "../../unit/api/dns/recording.ts";
 const HAPROXY = "/usr/sbin/haproxy";
 const FRONTENDS = { every: 8081, tagged: 8082, node: 8083 } as const;
 /** Requests per round. Exceeds the number of servers in any round-robin backend. */
-const ROUND = 8;
+const REQUESTS_PER_PROBE = 8;
 
 /**
  * Builds an HAProxy configuration that discovers servers by SRV record, by tag and by node name,
  * with minimal caching. Keep-alive to servers is off because open connections would stay on the old
  * address.
  */
-function configuration(address: string): string {
+function buildConfig(address: string): string {
   const found = "resolvers agent resolve-prefer ipv4 init-addr none";
   const frontend = (name: keyof typeof FRONTENDS, servers: string): string =>
     `frontend ${name}-door\n  bind ${address}:${FRONTENDS[name]}\n  default_backend ${name}\nbackend ${name}\n  balance roundrobin\n  ${servers} ${found}\n`;
@@ -37,7 +37,7 @@ function configuration(address: string): string {
 /** Runs an agent, HTTP servers that respond with their names, and HAProxy in front of them. */
 class HaproxyFixture implements AsyncDisposable {
   readonly #agent: DnsAgent;
-  readonly #directory = scratchFolder("haproxy");
+  readonly #directory = createTempDirectory("haproxy");
   readonly #servers: Server[] = [];
   readonly #frontends: Readonly<Record<keyof typeof FRONTENDS, Api>>;
   #haproxy: RunningProgram | undefined;
@@ -63,13 +63,13 @@ class HaproxyFixture implements AsyncDisposable {
   }
 
   async put(path: string, body?: object): Promise<void> {
-    const { status } = await this.#agent.api.ask("PUT", `/v1/agent/${path}`, body === undefined ? {} : { body: JSON.stringify(body) });
+    const { status } = await this.#agent.api.request("PUT", `/v1/agent/${path}`, body === undefined ? {} : { body: JSON.stringify(body) });
     assert.equal(status, 200, path);
   }
 
   startHaproxy(): void {
     const file = join(this.#directory, "haproxy.cfg");
-    writeFileSync(file, configuration(this.#agent.address));
+    writeFileSync(file, buildConfig(this.#agent.address));
     this.#haproxy = new RunningProgram({ command: HAPROXY, args: ["-db", "-f", file], logFile: join(this.#directory, "log") });
   }
 
@@ -79,8 +79,8 @@ class HaproxyFixture implements AsyncDisposable {
   async waitForServers(frontend: keyof typeof FRONTENDS, expected: readonly string[]): Promise<void> {
     await until(`behind "${frontend}": ${expected.join(", ") || "nobody"}`, async () => {
       const seen = new Set<string>();
-      for (let at = 0; at < ROUND; at++) {
-        const { status, body } = await this.#frontends[frontend].ask("GET", "/");
+      for (let at = 0; at < REQUESTS_PER_PROBE; at++) {
+        const { status, body } = await this.#frontends[frontend].request("GET", "/");
         seen.add(status === 200 ? body.toString() : `${status}`);
       }
       return assert.deepEqual([...seen].sort(), expected.length === 0 ? ["503"] : [...expected].sort()) === undefined;
@@ -99,7 +99,7 @@ class HaproxyFixture implements AsyncDisposable {
       server.closeAllConnections();
     }
     await this.#agent[Symbol.asyncDispose]();
-    removeFolder(this.#directory);
+    removeDirectory(this.#directory);
   }
 }
 

@@ -6,64 +6,64 @@ import { after, afterEach, before, describe, it, type TestContext } from "node:t
 import type { Browser, BrowserContextOptions, Locator, Page } from "playwright-core";
 import { freeLoopback } from "../../support/addresses.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 import { openBrowser } from "./browser.ts";
 
 const AXE = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
 
-/** Journeys through the pages by what a reader sees: roles and words. */
-describe("the web pages", { timeout: 180_000 }, () => {
+/** End-to-end user journeys. Elements are located by ARIA role and visible text. */
+describe("the web UI", { timeout: 180_000 }, () => {
   let browser: Browser | undefined;
   let agent: RunningProgram | undefined;
   let page: Page | undefined;
-  let folder = "";
+  let directory = "";
   let origin = "";
-  const faults: string[] = [];
+  const errors: string[] = [];
 
   before(async () => {
     browser = await openBrowser();
     if (browser === undefined) return;
-    folder = scratchFolder("ui");
+    directory = createTempDirectory("ui");
     await startAgent();
   });
   afterEach(async () => {
     await page?.context().close();
-    assert.deepEqual(faults.splice(0), []);
+    assert.deepEqual(errors.splice(0), []);
   });
   after(async () => {
     await browser?.close();
     await agent?.terminate();
-    if (folder !== "") removeFolder(folder);
+    if (directory !== "") removeDirectory(directory);
   });
 
   async function startAgent(): Promise<void> {
     const address = origin === "" ? `${await freeLoopback()}.1` : new URL(origin).hostname;
     origin = `http://${address}:8500`;
     const args = ["agent", "-dev", "-ui", "-node=n1", `-bind=${address}`, `-client=${address}`];
-    agent = new RunningProgram({ command: PROGRAM, args, logFile: join(folder, "agent.log") });
-    await until("the agent answers", async () => (await fetch(`${origin}/v1/kv/?keys`).catch(() => undefined))?.status === 404);
+    agent = new RunningProgram({ command: PROGRAM, args, logFile: join(directory, "agent.log") });
+    await until("the agent responds", async () => (await fetch(`${origin}/v1/kv/?keys`).catch(() => undefined))?.status === 404);
   }
 
   async function put(path: string, body: string | object = ""): Promise<void> {
-    const answer = await fetch(`${origin}/v1/${path}`, { method: "PUT", body: typeof body === "string" ? body : JSON.stringify(body) });
-    assert.equal(answer.status, 200);
+    const response = await fetch(`${origin}/v1/${path}`, { method: "PUT", body: typeof body === "string" ? body : JSON.stringify(body) });
+    assert.equal(response.status, 200);
   }
 
   async function open(t: TestContext, path: string, options: BrowserContextOptions = {}): Promise<Page | undefined> {
     if (browser === undefined) {
-      cannotRun(t, "Chromium, to look at the web pages");
+      cannotRun(t, "Chromium, for the web UI tests");
       return undefined;
     }
     page = await (await browser.newContext({ locale: "en-US", ...options })).newPage();
-    page.on("pageerror", (error) => faults.push(String(error)));
-    page.on("console", (message) => message.text().includes("Content Security Policy") && faults.push(message.text()));
+    page.on("pageerror", (error) => errors.push(String(error)));
+    page.on("console", (message) => message.text().includes("Content Security Policy") && errors.push(message.text()));
     await page.goto(`${origin}/ui/${path}`);
     return page;
   }
 
-  it("lead to the sick service and its reason", async (t) => {
+  it("navigates to an unhealthy service and shows its check output", async (t) => {
     const at = await open(t, "");
     if (at === undefined) return;
     await put("agent/service/register", { Name: "orders", Check: { CheckID: "o", TTL: "60s", Status: "passing" } });
@@ -77,7 +77,7 @@ describe("the web pages", { timeout: 180_000 }, () => {
     assert.match(at.url(), /\/services\/orders\/instances\/n1\/orders\/health-checks$/);
   });
 
-  it("do not write over what somebody else has written meanwhile, and undo", async (t) => {
+  it("does not overwrite a concurrent change to a key, and supports undo", async (t) => {
     const at = await open(t, "dc1/kv");
     if (at === undefined) return;
     await put("kv/config/limit", "10");
@@ -88,25 +88,25 @@ describe("the web pages", { timeout: 180_000 }, () => {
     await put("kv/config/limit", "20");
     await at.getByText("− 20").waitFor();
     await at.getByRole("button", { name: "Save" }).click();
-    await at.getByText(/Somebody else has changed this key/).waitFor();
+    await at.getByText(/This key was changed by someone else/).waitFor();
     assert.equal(await value("config/limit"), "20");
 
     await at.getByRole("button", { name: "Save" }).click();
     await at.getByRole("button", { name: "Undo" }).click();
-    await until("the value from before is there again", async () => (await value("config/limit")) === "20");
+    await until("the previous value is restored", async () => (await value("config/limit")) === "20");
     await at
       .getByText(/created/)
       .last()
       .waitFor();
   });
 
-  it("follow a deployment, scale it, and show its output", async (t) => {
+  it("tracks a deployment, scales it and shows its logs", async (t) => {
     const at = await open(t, "dc1/tasks");
     if (at === undefined) return;
     const program = { Image: "process", Args: ["sh", "-c", "echo ready; sleep 600"] };
     const spec = { Name: "sleeper", TaskTemplate: { ContainerSpec: program }, Mode: { Replicated: { Replicas: 1 } } };
-    const made = await fetch(`${origin}/v1/engine/services/create`, { method: "POST", body: JSON.stringify(spec) });
-    assert.equal(made.status, 201);
+    const created = await fetch(`${origin}/v1/engine/services/create`, { method: "POST", body: JSON.stringify(spec) });
+    assert.equal(created.status, 201);
     await at.getByRole("link", { name: /Running sleeper/ }).click();
     await at.getByRole("spinbutton", { name: "Replicas" }).fill("2");
     await at.getByRole("button", { name: "Update" }).click();
@@ -116,7 +116,7 @@ describe("the web pages", { timeout: 180_000 }, () => {
     await at.getByText(/ready/).waitFor();
   });
 
-  it("can be used by the keyboard alone, from the list of keys to a new value", async (t) => {
+  it("supports editing a key with the keyboard alone", async (t) => {
     const at = await open(t, "");
     if (at === undefined) return;
     await put("kv/motd", "old");
@@ -140,7 +140,7 @@ describe("the web pages", { timeout: 180_000 }, () => {
     await until("the value is written", async () => (await value("motd")) === "new");
   });
 
-  it("are fit for screen readers, in both themes, on a telephone, in every language", async (t) => {
+  it("passes accessibility checks in both themes, on a phone-sized screen and in Russian", async (t) => {
     const pages = ["services", "services/orders/instances", "nodes", "nodes/n1/health-checks", "kv/", "kv/motd/edit", "tasks", "tasks/sleeper", "all-tasks"];
     const more = ["stacks", "networks", "secrets", "cluster", "events", "acls/tokens", "setting"];
     const at = await open(t, "dc1/services", { viewport: { width: 360, height: 740 }, locale: "ru-RU" });
@@ -148,19 +148,19 @@ describe("the web pages", { timeout: 180_000 }, () => {
     await at.getByRole("heading", { name: "Сервисы" }).waitFor();
     await at.evaluate(AXE);
     for (const path of [...pages, ...more]) {
-      // As a link within the pages does, so that all is loaded once.
+      // Navigate like an in-app link, so that the page and axe are loaded only once.
       await at.evaluate(`history.pushState(null, "", "/ui/dc1/${path}"); dispatchEvent(new PopStateEvent("popstate"))`);
       await at.getByRole("heading", { level: 1 }).waitFor();
       await at.getByText("Загрузка").waitFor({ state: "hidden" });
       for (const colorScheme of ["light", "dark"] as const) {
         await at.emulateMedia({ colorScheme });
-        assert.deepEqual(await violations(at), [], `${path}, ${colorScheme}`);
+        assert.deepEqual(await findViolations(at), [], `${path}, ${colorScheme}`);
       }
       assert.equal(await at.evaluate("document.documentElement.scrollWidth > innerWidth"), false, `${path} is too wide`);
     }
   });
 
-  it("say so when the agent is gone, and go on when it is back", async (t) => {
+  it("shows a warning while the agent is down and recovers when it returns", async (t) => {
     const at = await open(t, "dc1/nodes");
     if (at === undefined) return;
     const node = at.getByRole("list", { name: "Nodes" }).getByRole("link");
@@ -178,7 +178,7 @@ describe("the web pages", { timeout: 180_000 }, () => {
   }
 });
 
-/** Presses Tab until the focus is there: whoever has no mouse gets no further. */
+/** Presses Tab until the target has focus. Fails if it is unreachable by keyboard. */
 async function tabTo(page: Page, target: Locator): Promise<void> {
   await target.waitFor();
   for (let pressed = 0; pressed < 60; pressed++) {
@@ -188,8 +188,8 @@ async function tabTo(page: Page, target: Locator): Promise<void> {
   assert.fail(`Tab does not lead to ${target}`);
 }
 
-/** What axe finds against WCAG 2.2 AA, with the places. */
-async function violations(page: Page): Promise<readonly string[]> {
+/** Returns the WCAG 2.2 AA violations that axe finds, with the affected elements. */
+async function findViolations(page: Page): Promise<readonly string[]> {
   const found: unknown = await page.evaluate(`axe.run({ runOnly: ["wcag2a", "wcag2aa", "wcag21a", "wcag21aa", "wcag22aa", "best-practice"] })
     .then(({ violations }) => violations.map(({ id, nodes }) => id + ": " + nodes.slice(0, 3).map(({ html }) => html).join(" ")))`);
   return found as readonly string[];

@@ -1,4 +1,4 @@
-import { messageOf } from "../../../src/lib/util/errors.ts";
+import { getErrorMessage } from "../../../src/lib/util/errors.ts";
 import { Heap } from "../../../src/lib/util/heap.ts";
 import { type EventKind, type EventOwner, earlier, type SimEvent } from "./event.ts";
 import { hashText } from "./random.ts";
@@ -134,7 +134,7 @@ export class Scheduler {
       run();
     } catch (error) {
       const stack = error instanceof Error ? (error.stack ?? "") : "";
-      this.fail("uncaught error", `${messageOf(error)}\n${stack}`);
+      this.fail("uncaught error", `${getErrorMessage(error)}\n${stack}`);
     }
   }
 }

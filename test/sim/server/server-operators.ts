@@ -1,5 +1,5 @@
 import { KvorumError } from "../../../src/lib/util/errors.ts";
-import { asPromise, type Soon } from "../../../src/lib/util/later.ts";
+import { asPromise, type MaybeAsync } from "../../../src/lib/util/later.ts";
 import type { Backend } from "../../../src/model/index.ts";
 import { ask } from "../ask.ts";
 import type { Outcome } from "../checkers/history.ts";
@@ -89,7 +89,7 @@ export class ServerOperators {
 }
 
 /** `undefined` where there is nobody to ask: a promise of nothing would pass for an answer. */
-function call(place: ServerPlace, ask: (backend: Backend) => Soon<unknown>): Promise<unknown> | undefined {
+function call(place: ServerPlace, ask: (backend: Backend) => MaybeAsync<unknown>): Promise<unknown> | undefined {
   const { backend } = place;
   return backend === undefined ? undefined : asPromise(() => ask(backend));
 }

@@ -5,13 +5,13 @@ import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { until } from "../../support/until.ts";
 
 describe("an agent under a service manager", { timeout: 120_000 }, () => {
-  const root = scratchFolder("startup");
-  after(() => removeFolder(root));
+  const root = createTempDirectory("startup");
+  after(() => removeDirectory(root));
 
   async function prepare(name: string) {
     const directory = join(root, name);

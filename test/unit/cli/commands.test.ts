@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import { COMMANDS } from "../../../src/cli/commands.ts";
 import { consulVersion, version } from "../../../src/model/index.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { kvorum, ScriptedAgent } from "./support.ts";
 
 describe("the command line", () => {
-  it("lists its commands and ends with 127 where there is none, or an unknown one", async () => {
+  it("prints the command list and exits with 127 for a missing or unknown command", async () => {
     const { code, err } = await kvorum([]);
     assert.equal(code, 127);
     assert.match(err, /^Usage: kvorum \[--version\] \[--help\] <command> \[<args>\]\n\nRun a cluster:\n {4}agent /);
@@ -23,20 +23,20 @@ describe("the command line", () => {
     assert.deepEqual(listed.sort(), implemented.sort());
   });
 
-  it("answers a typo with a suggestion", async () => {
+  it("suggests a command for a typo", async () => {
     assert.deepEqual(await kvorum(["memebrs"]), { code: 127, out: "", err: 'Unknown command "memebrs". Did you mean "members"?\n' });
     assert.match((await kvorum(["kv", "gte"])).err, /Did you mean "get"\?\n$/);
     assert.match((await kvorum(["services", "create"])).err, /Did you mean "kvorum service create"\?\n$/);
   });
 
-  it("names the commands that it does not have", async () => {
+  it("reports Consul commands that are not implemented", async () => {
     assert.deepEqual(await kvorum(["intention", "list"]), { code: 1, out: "", err: "intention: Kvorum does not have this command of Consul\n" });
     const { code, out, err } = await kvorum(["connect", "ca", "-h"]);
     assert.deepEqual([code, err], [0, ""]);
     assert.match(out, /^Usage: kvorum connect [\s\S]*does not have this command/);
   });
 
-  it("shows the commands of a group, to standard error with 1 unless help was asked for", async () => {
+  it("prints a group's subcommands to stderr and exits with 1 unless help is requested", async () => {
     const { code, err } = await kvorum(["kv", "bogus"]);
     assert.equal(code, 1);
     assert.match(err, /Subcommands:\n {4}delete {4}/);
@@ -61,7 +61,7 @@ describe("the command line", () => {
     }
   });
 
-  it("names an unknown flag and lists the right ones", async () => {
+  it("reports an unknown flag and lists the valid flags", async () => {
     const { code, err } = await kvorum(["kv", "get", "-nosuch"]);
     assert.equal(code, 1);
     assert.match(err, /^flag provided but not defined: -nosuch\nUsage:\n {2}-base64\n {4}\t/);
@@ -72,7 +72,7 @@ describe("the command line", () => {
     );
   });
 
-  it("prints its version and the one it is compatible with", async () => {
+  it("prints its version and the compatible Consul version", async () => {
     assert.equal(
       (await kvorum(["version"])).out,
       `Kvorum v${version}\nCompatible with Consul v${consulVersion}\nProtocol 2 spoken by default, understands 2 to 3\n\n`,
@@ -84,7 +84,7 @@ describe("the command line", () => {
     assert.equal(version, manifest.version);
   });
 
-  it("makes keys of 32 bytes", async () => {
+  it("generates random 32-byte keys", async () => {
     const { out } = await kvorum(["keygen"]);
     assert.equal(Buffer.from(out.trim(), "base64").length, 32);
     assert.notEqual((await kvorum(["keygen"])).out, out);
@@ -102,23 +102,23 @@ describe("agent", () => {
     ],
   ];
   for (const [argv, err] of refused)
-    it(`ends with 1 for ${JSON.stringify(argv)}`, async () => assert.deepEqual(await kvorum(["agent", ...argv]), { code: 1, out: "", err }));
+    it(`exits with 1 for ${JSON.stringify(argv)}`, async () => assert.deepEqual(await kvorum(["agent", ...argv]), { code: 1, out: "", err }));
 });
 
 describe("validate", () => {
-  it("reads files as agent does", async () => {
-    const folder = scratchFolder("validate");
+  it("loads configuration files the same way as the agent", async () => {
+    const directory = createTempDirectory("validate");
     try {
-      const path = join(folder, "a.json");
+      const path = join(directory, "a.json");
       writeFileSync(path, '{"data_dir": "/d", "bind_addr": "127.0.0.1"}');
       assert.deepEqual(await kvorum(["validate", path]), { code: 0, out: "Configuration is valid!\n", err: "" });
-      assert.deepEqual(await kvorum(["validate", "-quiet", folder]), { code: 0, out: "", err: "" });
+      assert.deepEqual(await kvorum(["validate", "-quiet", directory]), { code: 0, out: "", err: "" });
       writeFileSync(path, '{"data_dir": "/d", "foo": 1}');
       const { code, err } = await kvorum(["validate", path]);
       assert.equal(code, 1);
       assert.equal(err, `Config validation failed: failed to parse ${path}: 1 error occurred:\n\t* invalid config key foo\n\n\n`);
     } finally {
-      removeFolder(folder);
+      removeDirectory(directory);
     }
     assert.equal((await kvorum(["validate"])).err, "Must specify at least one config file or directory\n");
     assert.equal(
@@ -128,8 +128,8 @@ describe("validate", () => {
   });
 });
 
-describe("commands that ask an agent", () => {
-  it("list members in columns, and end with 2 when none matches", async () => {
+describe("commands that call an agent", () => {
+  it("members prints a table and exits with 2 when no member matches", async () => {
     const tags = { role: "consul", build: "1.8.7:", vsn: "2", dc: "dc1", segment: "<all>" };
     const members = [
       { Name: "n2", Addr: "10.0.0.2", Port: 8301, Status: 4, Tags: { role: "node", build: "1.8.7:", vsn: "2", dc: "dc1" } },
@@ -151,14 +151,14 @@ describe("commands that ask an agent", () => {
     assert.deepEqual(await kvorum(["members", "-status=left"], agent), { code: 2, out: "", err: "" });
   });
 
-  it("show figures", async () => {
+  it("info prints the agent's statistics", async () => {
     await using agent = await ScriptedAgent.start([
       { request: "GET /v1/agent/self", answer: '{"Stats":{"raft":{"term":"2","state":"Leader"},"agent":{"checks":"0"}}}' },
     ]);
     assert.equal((await kvorum(["info"], agent)).out, "agent:\n\tchecks = 0\nraft:\n\tstate = Leader\n\tterm = 2\n");
   });
 
-  it("list, add and remove servers and hand leadership over", async () => {
+  it("operator raft lists, adds and removes peers and transfers leadership", async () => {
     const servers = { Servers: [{ ID: "i1", Node: "n1", Address: "10.0.0.1:8300", Leader: true, ProtocolVersion: "3", Voter: true }], Index: 0 };
     await using agent = await ScriptedAgent.start([
       { request: "GET /v1/operator/raft/configuration?stale=", answer: JSON.stringify(servers) },
@@ -182,10 +182,10 @@ describe("commands that ask an agent", () => {
     assert.equal((await raft("transfer-leader")).code, 0);
     assert.equal((await raft("remove-peer")).err, "Error removing peer: an address or id is required for the peer to remove\n");
     assert.equal((await raft("remove-peer", "-id=x", "-address=y")).err, "Error removing peer: cannot give both an address and id\n");
-    assert.deepEqual(agent.left, []);
+    assert.deepEqual(agent.pendingRequests, []);
   });
 
-  it("show and change autopilot's settings, by check-and-set", async () => {
+  it("operator autopilot shows the settings and updates them with check-and-set", async () => {
     const config =
       '{"CleanupDeadServers":true,"LastContactThreshold":"200ms","MaxTrailingLogs":250,"MinQuorum":0,"ServerStabilizationTime":"10s","RedundancyZoneTag":"","DisableUpgradeMigration":false,"UpgradeVersionTag":"","CreateIndex":4,"ModifyIndex":9}';
     const changed = config.replace("true", "false").replace('"200ms"', '"300ms"').replace('"MinQuorum":0', '"MinQuorum":3');
@@ -206,13 +206,13 @@ describe("commands that ask an agent", () => {
     assert.equal((await autopilot("set-config")).err, "Configuration could not be atomically updated, please try again\n");
   });
 
-  it("reload and leave", async () => {
+  it("reload and leave call the agent and print a confirmation", async () => {
     await using agent = await ScriptedAgent.start([{ request: "PUT /v1/agent/reload" }, { request: "PUT /v1/agent/leave" }]);
     assert.equal((await kvorum(["reload"], agent)).out, "Configuration reload triggered\n");
     assert.equal((await kvorum(["leave"], agent)).out, "Graceful leave complete\n");
   });
 
-  it("monitor until the agent ends", async () => {
+  it("monitor streams logs until the agent closes the connection", async () => {
     await using agent = await ScriptedAgent.start([
       { request: "GET /v1/agent/monitor?loglevel=debug", answer: "one\ntwo\n" },
       { request: "GET /v1/agent/monitor?loglevel=xx", status: 400, answer: "Unknown log level: xx" },
@@ -224,17 +224,17 @@ describe("commands that ask an agent", () => {
     assert.equal((await kvorum(["monitor", "-log-level=xx"], agent)).err, "Error starting monitor: Unexpected response code: 400 (Unknown log level: xx)\n");
   });
 
-  it("do not save what is no snapshot", async () => {
-    const folder = scratchFolder("snapshot");
+  it("snapshot save does not keep an invalid snapshot", async () => {
+    const directory = createTempDirectory("snapshot");
     try {
       await using agent = await ScriptedAgent.start([{ request: "GET /v1/snapshot", answer: "this is no archive, but long enough" }]);
-      const path = join(folder, "s.snap");
+      const path = join(directory, "s.snap");
       const { code, err } = await kvorum(["snapshot", "save", path], agent);
       assert.equal(code, 1);
       assert.match(err, /^Error verifying snapshot file: failed to decompress snapshot/);
       assert.throws(() => readFileSync(path));
     } finally {
-      removeFolder(folder);
+      removeDirectory(directory);
     }
     assert.equal((await kvorum(["snapshot", "save"])).err, "Missing FILE argument\n");
     assert.equal((await kvorum(["snapshot", "restore", "nosuch"])).err, "Error opening snapshot file: open nosuch: no such file or directory\n");
@@ -260,14 +260,14 @@ describe("watch and lock", () => {
     [["lock", "-monitor-retry=-1", "a", "true"], /^Number for 'monitor-retry' must be >= 0\n$/],
   ];
   for (const [argv, err] of refused) {
-    it(`refuses ${argv.join(" ")}`, async () => {
+    it(`rejects ${argv.join(" ")}`, async () => {
       const outcome = await kvorum(argv);
       assert.equal(outcome.code, 1);
       assert.match(outcome.err, err);
     });
   }
 
-  it("prints a key once where no command is given", async () => {
+  it("prints a key once when no handler is specified", async () => {
     await using agent = await ScriptedAgent.start([
       { request: "GET /v1/agent/self", answer: "{}" },
       {

@@ -2,38 +2,38 @@ import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { kvorum, ScriptedAgent } from "./support.ts";
 
-let folder = "";
-const put = (name: string, text: string): string => {
-  writeFileSync(join(folder, name), text);
-  return join(folder, name);
+let directory = "";
+const writeFixture = (name: string, text: string): string => {
+  writeFileSync(join(directory, name), text);
+  return join(directory, name);
 };
 
-/** What `stack config` makes of files, which it reads again as the same. */
-async function shown(files: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<string> {
+/** Returns the output of `stack config`, and checks that parsing it again gives the same output. */
+async function renderConfig(files: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<string> {
   const { code, out, err } = await kvorum(["stack", "config", ...files.flatMap((file) => ["-c", file])], { env });
   assert.equal(code, 0, err);
-  assert.equal((await kvorum(["stack", "config", "-c", put("again.yml", out)])).out, out);
+  assert.equal((await kvorum(["stack", "config", "-c", writeFixture("again.yml", out)])).out, out);
   return out;
 }
 
-async function fault(text: string, env: Readonly<Record<string, string>> = {}): Promise<string> {
-  const { code, err } = await kvorum(["stack", "config", "-c", put("bad.yml", text)], { env });
+async function getConfigError(text: string, env: Readonly<Record<string, string>> = {}): Promise<string> {
+  const { code, err } = await kvorum(["stack", "config", "-c", writeFixture("bad.yml", text)], { env });
   assert.equal(code, 1);
-  return err.trim().replace(`${folder}/`, "");
+  return err.trim().replace(`${directory}/`, "");
 }
 
 const app = (...lines: readonly string[]): string => `services:\n  app:\n    image: idle:1\n${lines.map((line) => `    ${line}\n`).join("")}`;
 
 describe("a compose file", () => {
   before(() => {
-    folder = scratchFolder("compose");
+    directory = createTempDirectory("compose");
   });
-  after(() => removeFolder(folder));
+  after(() => removeDirectory(directory));
 
-  it("means the same in every ordinary spelling", async () => {
+  it("parses to the same result in short, long and JSON syntax", async () => {
     const long = app(
       "environment: { A: '1', B: yes, C: }",
       "ports: [{ target: 80, published: 8080 }, { target: 22, published: 22 }]",
@@ -50,19 +50,19 @@ describe("a compose file", () => {
       "stop_grace_period: 90s",
       "deploy: { replicas: '2', resources: { limits: { memory: 51200k } } }",
     );
-    const expected = await shown([put("short.yml", short)]);
-    // a port that says nothing else is one of TCP on all nodes
-    const said = long.replaceAll(/published: (\d+)/g, "published: $1, protocol: tcp, mode: ingress");
-    assert.equal(await shown([put("long.yml", said)]), expected);
-    assert.equal(await shown([put("dos.yml", `\ufeff${short.replaceAll("\n", "\r\n")}`)]), expected);
+    const expected = await renderConfig([writeFixture("short.yml", short)]);
+    // The short port syntax defaults to TCP in ingress mode.
+    const explicit = long.replaceAll(/published: (\d+)/g, "published: $1, protocol: tcp, mode: ingress");
+    assert.equal(await renderConfig([writeFixture("long.yml", explicit)]), expected);
+    assert.equal(await renderConfig([writeFixture("dos.yml", `\ufeff${short.replaceAll("\n", "\r\n")}`)]), expected);
     const json = { services: { app: { image: "idle:1", environment: ["A=1"] } } };
-    assert.equal(await shown([put("tabs.json", JSON.stringify(json, undefined, "\t"))]), await shown([put("env.yml", app("environment: { A: 1 }"))]));
+    assert.equal(await renderConfig([writeFixture("tabs.json", JSON.stringify(json, undefined, "\t"))]), await renderConfig([writeFixture("env.yml", app("environment: { A: 1 }"))]));
   });
 
-  it("has its variables filled in, parts repeated by reference, and files laid over each other", async () => {
+  it("supports variable interpolation, anchors and merging of multiple files", async () => {
     const first = `x-env: &env { A: "$TAG", B: "\${NONE:-b}", C: "$$TAG" }\n${app("environment: { <<: *env, B: own }", "ports: ['80:80']", "command: a b")}`;
     const second = app(`image: idle:\${TAG}`, "environment: [D=4]", "ports: ['80:81', '90:90']", "command: c").replace("    image: idle:1\n", "");
-    const text = await shown([put("first.yml", first), put("second.yml", second)], { TAG: "7" });
+    const text = await renderConfig([writeFixture("first.yml", first), writeFixture("second.yml", second)], { TAG: "7" });
     assert.match(text, /image: idle:7/);
     assert.match(text, /environment:\n +A: "7"\n +B: own\n +C: \$\$TAG\n +D: "4"/);
     assert.match(text, /command:\n +- c\n/);
@@ -72,27 +72,27 @@ describe("a compose file", () => {
     );
   });
 
-  it("that is wrong is told with file, line and key", async () => {
+  it("reports errors with the file, line and key", async () => {
     for (const [text, expected] of [
       ["just words\n", "bad.yml:1: a compose file is a mapping with services in it"],
       [`${app()}  other:\n   - x\n`, "bad.yml:4: services.other: must be a mapping, not a list"],
       [app("environmet: [A=1]"), 'bad.yml:4: services.app.environmet: unknown key "environmet"; did you mean "environment"?'],
-      [app("deploy:", "  replicas: two"), 'bad.yml:5: services.app.deploy.replicas: must be a whole number, not "two"'],
+      [app("deploy:", "  replicas: two"), "bad.yml:5: services.app.deploy.replicas: must be an integer, not \"two\""],
       [app("stop_grace_period: soon"), 'bad.yml:4: services.app.stop_grace_period: must be a duration such as 1m30s, not "soon"'],
       [app("mem_limit: 1g"), "bad.yml:4: services.app.mem_limit: not supported in a stack: set limits with deploy.resources"],
       [app("hostname: $" + "{HOST:?name the host}"), "bad.yml:4: services.app.hostname: the variable HOST is needed: name the host"],
-      [`version: "2.4"\n${app()}`, "bad.yml:1: version: a stack is made of compose files of version 3, not 2.4"],
+      [`version: "2.4"\n${app()}`, "bad.yml:1: version: stacks require Compose file version 3, not 2.4"],
     ] as const) {
-      assert.equal(await fault(text), expected);
+      assert.equal(await getConfigError(text), expected);
     }
-    assert.equal(await fault(`${"- ".repeat(20_000)}x`), "bad.yml:1: the file nests too deeply");
-    assert.match(await fault(app("command: 'open")), /^bad\.yml:\d: Missing closing 'quote/);
+    assert.equal(await getConfigError(`${"- ".repeat(20_000)}x`), "bad.yml:1: the file nests too deeply");
+    assert.match(await getConfigError(app("command: 'open")), /^bad\.yml:\d: Missing closing 'quote/);
   });
 
-  it("becomes services, networks and secrets of the cluster; what is missing is told before anything is made", async () => {
-    mkdirSync(join(folder, "files"), { recursive: true });
-    put("files/token.txt", "swordfish");
-    const file = put("shop.yml", `${app("secrets: [token]", "volumes: ['./files:/files']")}secrets:\n  token: { file: files/token.txt }\n`);
+  it("deploys services, networks and secrets, and reports undefined references before creating anything", async () => {
+    mkdirSync(join(directory, "files"), { recursive: true });
+    writeFixture("files/token.txt", "swordfish");
+    const file = writeFixture("shop.yml", `${app("secrets: [token]", "volumes: ['./files:/files']")}secrets:\n  token: { file: files/token.txt }\n`);
     const read = [
       { request: "GET /v1/engine/services?filters=%7B%22label%22%3A%5B%22com.docker.stack.namespace%3Dshop%22%5D%7D", answer: "[]" },
       { request: "GET /v1/engine/networks", answer: "[]" },
@@ -108,17 +108,17 @@ describe("a compose file", () => {
     assert.equal(err, "");
     assert.equal(out, "Creating network shop_default\nCreating secret shop_token\nCreating service shop_app\n");
     const labels = { "com.docker.stack.namespace": "shop" };
-    assert.deepEqual(JSON.parse(agent.asked[4]?.body ?? ""), { Name: "shop_token", Labels: labels, Data: Buffer.from("swordfish").toString("base64") });
-    const { TaskTemplate } = JSON.parse(agent.asked[5]?.body ?? "");
+    assert.deepEqual(JSON.parse(agent.requests[4]?.body ?? ""), { Name: "shop_token", Labels: labels, Data: Buffer.from("swordfish").toString("base64") });
+    const { TaskTemplate } = JSON.parse(agent.requests[5]?.body ?? "");
     assert.deepEqual(TaskTemplate.Networks, [{ Target: "shop_default", Aliases: ["app"] }]);
-    assert.deepEqual(TaskTemplate.ContainerSpec.Mounts, [{ Type: "bind", Source: join(folder, "files"), Target: "/files" }]);
+    assert.deepEqual(TaskTemplate.ContainerSpec.Mounts, [{ Type: "bind", Source: join(directory, "files"), Target: "/files" }]);
     assert.deepEqual(TaskTemplate.ContainerSpec.Secrets, [
       { File: { Name: "token", UID: "0", GID: "0", Mode: 292 }, SecretID: "s1", SecretName: "shop_token" },
     ]);
 
     await using untouched = await ScriptedAgent.start([]);
-    const missing = await kvorum(["stack", "deploy", "-c", put("missing.yml", app("networks: [nowhere]")), "shop"], { env: untouched.env });
+    const missing = await kvorum(["stack", "deploy", "-c", writeFixture("missing.yml", app("networks: [nowhere]")), "shop"], { env: untouched.env });
     assert.match(missing.err, /missing\.yml:4: services\.app\.networks\.0: "nowhere" is not among the networks at the top of the file\n$/);
-    assert.equal(untouched.asked.length, 0);
+    assert.equal(untouched.requests.length, 0);
   });
 });

@@ -1,4 +1,7 @@
-/** Each is run by Consul's command line on keys under `P1/` and by Kvorum's under `P2/`, in this order, against the same agent. */
+/**
+ * Commands that run in order against one agent, with Consul's CLI on keys under `P1/` and with
+ * Kvorum's under `P2/`.
+ */
 export const CONVERSATION: readonly (readonly string[])[] = [
   ["kv", "put", "P/b", "1"],
   ["kv", "put", "P/c", ""],

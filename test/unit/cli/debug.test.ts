@@ -7,19 +7,19 @@ import { after, before, describe, it } from "node:test";
 import { gunzipSync } from "node:zlib";
 import { extract } from "tar-stream";
 import { Client } from "../../../src/api/client/index.ts";
-import { archiveFolder } from "../../../src/cli/consul/debug/archive.ts";
-import { Capture, type Target } from "../../../src/cli/consul/debug/capture.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { archiveDirectory } from "../../../src/cli/consul/debug/archive.ts";
+import { DebugCapture, type CaptureTarget } from "../../../src/cli/consul/debug/capture.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { kvorum } from "./support.ts";
 
 describe("debug", () => {
-  let folder = "";
+  let directory = "";
   let server: Server;
   let address = "";
   const debugOn = false;
 
   before(async () => {
-    folder = scratchFolder("debug");
+    directory = createTempDirectory("debug");
     server = createServer((request, response) => {
       const path = request.url ?? "";
       if (path.startsWith("/v1/agent/self")) response.end(JSON.stringify({ Config: { Version: "1.8.7" }, DebugConfig: { EnableDebug: debugOn } }));
@@ -35,12 +35,12 @@ describe("debug", () => {
   after(() => {
     server.closeAllConnections();
     server.close();
-    removeFolder(folder);
+    removeDirectory(directory);
   });
 
   const env = (): Readonly<Record<string, string>> => ({ CONSUL_HTTP_ADDR: address });
 
-  /** Consul's own words, asked of it one by one. */
+  /** Error messages recorded from Consul. */
   const refused: readonly (readonly [argv: readonly string[], err: string])[] = [
     [["-duration=1s"], "==> Capture validation failed: duration must be longer than 10s\n"],
     [["-interval=1s"], "==> Capture validation failed: interval must be longer than 10s\n"],
@@ -57,20 +57,20 @@ describe("debug", () => {
     ],
   ];
   for (const [argv, err] of refused) {
-    it(`refuses ${argv.join(" ")}`, async () => {
+    it(`rejects ${argv.join(" ")}`, async () => {
       assert.deepEqual(await kvorum(["debug", ...argv], { env: env() }), { code: 1, out: "", err });
     });
   }
 
-  it("refuses to write where something is already", async () => {
-    mkdirSync(join(folder, "there"));
+  it("rejects an output directory that already exists", async () => {
+    mkdirSync(join(directory, "there"));
 
-    const { code, err } = await kvorum(["debug", `-output=${join(folder, "there")}`, "-capture=agent"], { env: env() });
-    assert.deepEqual([code, err], [1, `==> Capture validation failed: output directory already exists: ${join(folder, "there")}\n`]);
+    const { code, err } = await kvorum(["debug", `-output=${join(directory, "there")}`, "-capture=agent"], { env: env() });
+    assert.deepEqual([code, err], [1, `==> Capture validation failed: output directory already exists: ${join(directory, "there")}\n`]);
   });
 
-  it("captures what does not change without waiting, says what it could not have, and leaves profiles away that the agent does not give", async () => {
-    const output = join(folder, "still");
+  it("captures static data immediately, reports failed targets, and skips profiles when they are disabled", async () => {
+    const output = join(directory, "still");
 
     const { code, out, err } = await kvorum(
       ["debug", `-output=${output}`, "-archive=false", "-capture=agent", "-capture=cluster", "-capture=host", "-capture=pprof"],
@@ -90,25 +90,25 @@ describe("debug", () => {
     });
   });
 
-  it("makes one archive of it, and leaves no folder behind", async () => {
-    const output = join(folder, "packed");
+  it("creates an archive and removes the directory", async () => {
+    const output = join(directory, "packed");
 
     const { code, out } = await kvorum(["debug", `-output=${output}`, "-capture=agent"], { env: env() });
     assert.equal(code, 0);
     assert.ok(out.endsWith(`    Saved debug archive: ${output}.tar.gz\n`));
     assert.equal(existsSync(output), false);
-    assert.deepEqual(await namesIn(`${output}.tar.gz`), ["packed", "packed/agent.json", "packed/index.json"]);
+    assert.deepEqual(await listArchiveEntries(`${output}.tar.gz`), ["packed", "packed/agent.json", "packed/index.json"]);
   });
 
-  it("writes metrics, log and profiles down interval after interval", async () => {
-    const root = join(folder, "moving");
+  it("captures metrics, logs and profiles at each interval", async () => {
+    const root = join(directory, "moving");
     mkdirSync(root);
     using client = new Client({ address });
-    const said: string[] = [];
-    const terminal = { print: (line: string) => void said.push(line), error: (line: string) => void said.push(line) };
-    const targets: readonly Target[] = ["metrics", "logs", "pprof"];
+    const printed: string[] = [];
+    const terminal = { print: (line: string) => void printed.push(line), error: (line: string) => void printed.push(line) };
+    const targets: readonly CaptureTarget[] = ["metrics", "logs", "pprof"];
 
-    await new Capture({ client, terminal, folder: root, targets, durationMs: 2_000, intervalMs: 1_100, signal: new AbortController().signal }).moving();
+    await new DebugCapture({ client, terminal, directory: root, targets, durationMs: 2_000, intervalMs: 1_100, signal: new AbortController().signal }).captureDynamic();
 
     const intervals = readdirSync(root).sort();
     const [first = "", second = ""] = intervals;
@@ -116,22 +116,22 @@ describe("debug", () => {
     assert.deepEqual(readdirSync(join(root, first)).sort(), ["consul.log", "metrics.json", "profile.prof"]);
     assert.equal(readFileSync(join(root, first, "consul.log"), "utf8"), "a line\n");
     assert.equal(readFileSync(join(root, second, "metrics.json"), "utf8"), '{\n\t"Gauges": []\n}');
-    assert.equal(said.filter((line) => line.startsWith("==> Capture successful")).length, 2);
-    assert.equal(said.filter((line) => line.startsWith("==> Cannot capture trace.out")).length, 2);
+    assert.equal(printed.filter((line) => line.startsWith("==> Capture successful")).length, 2);
+    assert.equal(printed.filter((line) => line.startsWith("==> Cannot capture trace.out")).length, 2);
   });
 
-  it("packs files of any size, empty ones too", async () => {
-    const root = join(folder, "sizes");
+  it("archives files of any size, including empty files", async () => {
+    const root = join(directory, "sizes");
     mkdirSync(root);
     for (const size of [0, 1, 511, 512, 200_000]) writeFileSync(join(root, `f${size}`), "x".repeat(size));
 
-    await archiveFolder(root, join(folder, "sizes.tar.gz"), "sizes");
-    const bytes = gunzipSync(readFileSync(join(folder, "sizes.tar.gz")));
+    await archiveDirectory(root, join(directory, "sizes.tar.gz"), "sizes");
+    const bytes = gunzipSync(readFileSync(join(directory, "sizes.tar.gz")));
     assert.equal(bytes.toString("latin1").split("x").length - 1, 1 + 511 + 512 + 200_000);
   });
 });
 
-async function namesIn(archive: string): Promise<readonly string[]> {
+async function listArchiveEntries(archive: string): Promise<readonly string[]> {
   const names: string[] = [];
   const tar = extract();
   tar.end(gunzipSync(readFileSync(archive)));

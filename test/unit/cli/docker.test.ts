@@ -3,7 +3,7 @@ import { spawnSync } from "node:child_process";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { kvorum, ScriptedAgent } from "./support.ts";
 
@@ -24,13 +24,13 @@ const SERVICE = {
   ServiceStatus: { RunningTasks: 1, DesiredTasks: 2 },
 };
 
-describe("commands of the docker command line", () => {
-  it("make the request that docker makes of the same flags", async () => {
+describe("Docker-style commands", () => {
+  it("send the same request as Docker for the same flags", async () => {
     await using agent = await ScriptedAgent.start([{ request: "POST /v1/engine/services/create", status: 201, answer: `{"ID":"${ID}"}` }]);
     const flags = ["-d", "--name", "web", "-p8080:80/udp", "-eA=1", "--env=A=2", "--limit-memory", "512m", "--mount", "type=bind,src=/a,dst=/b,ro"];
     const { code, out } = await kvorum(["service", "create", ...flags, "nginx", "run", "-x", "--name"], { env: agent.env });
     assert.deepEqual([code, out], [0, `${ID}\n`]);
-    assert.deepEqual(JSON.parse(agent.asked[0]?.body ?? ""), {
+    assert.deepEqual(JSON.parse(agent.requests[0]?.body ?? ""), {
       Name: "web",
       Labels: {},
       TaskTemplate: {
@@ -51,43 +51,43 @@ describe("commands of the docker command line", () => {
     });
   });
 
-  it("send the login of docker login along with the image when asked to", async () => {
-    const folder = scratchFolder("login");
+  it("send docker login credentials with --with-registry-auth", async () => {
+    const directory = createTempDirectory("login");
     const helper = '#!/bin/sh\nread -r registry; echo "{\\"Username\\":\\"<token>\\",\\"Secret\\":\\"for $registry\\"}"\n';
-    writeFileSync(join(folder, "docker-credential-test"), helper, { mode: 0o755 });
+    writeFileSync(join(directory, "docker-credential-test"), helper, { mode: 0o755 });
     const auths = { "https://index.docker.io/v1/": { auth: Buffer.from("ann:pass:word").toString("base64") } };
-    writeFileSync(join(folder, "config.json"), JSON.stringify({ auths, credHelpers: { "own.example:5000": "test" } }));
+    writeFileSync(join(directory, "config.json"), JSON.stringify({ auths, credHelpers: { "own.example:5000": "test" } }));
     const logins = [
       ["nginx", { username: "ann", password: "pass:word", serveraddress: "https://index.docker.io/v1/" }],
       ["own.example:5000/web", { identitytoken: "for own.example:5000", serveraddress: "own.example:5000" }],
       ["other.example/web", undefined],
     ] as const;
     await using agent = await ScriptedAgent.start(logins.map(() => ({ request: "POST /v1/engine/services/create", status: 201, answer: `{"ID":"${ID}"}` })));
-    const env = { ...agent.env, DOCKER_CONFIG: folder, PATH: `${folder}:${process.env["PATH"]}` };
+    const env = { ...agent.env, DOCKER_CONFIG: directory, PATH: `${directory}:${process.env["PATH"]}` };
     for (const [at, [image, login]] of logins.entries()) {
       const { err } = await kvorum(["service", "create", "-d", "--with-registry-auth", image], { env });
-      const sent = agent.asked[at]?.headers["x-registry-auth"];
+      const sent = agent.requests[at]?.headers["x-registry-auth"];
       assert.deepEqual(sent && JSON.parse(Buffer.from(String(sent), "base64url").toString()), login);
       assert.equal(err.includes("No login for other.example"), login === undefined);
     }
-    removeFolder(folder);
+    removeDirectory(directory);
   });
 
-  it("change what flags name, and leave the rest of a service as it is", async () => {
+  it("update only the service fields that flags specify", async () => {
     await using agent = await ScriptedAgent.start([
       { request: "GET /v1/engine/services/web?insertDefaults=false", answer: JSON.stringify(SERVICE) },
       { request: `POST /v1/engine/services/${ID}/update?registryAuthFrom=spec&version=12`, answer: "{}" },
     ]);
     const { out } = await kvorum(["service", "update", "web", "-d", "--env-rm", "A", "--env-add", "C=3", "--publish-rm", "80", "--force"], { env: agent.env });
     assert.equal(out, "web\n");
-    assert.deepEqual(JSON.parse(agent.asked[1]?.body ?? ""), {
+    assert.deepEqual(JSON.parse(agent.requests[1]?.body ?? ""), {
       ...SERVICE.Spec,
       TaskTemplate: { ContainerSpec: { Image: "nginx:1", Env: ["B=2", "C=3"] }, ForceUpdate: 1 },
       EndpointSpec: { Mode: "vip" },
     });
   });
 
-  it("print docker's columns, and what a template asks for", async () => {
+  it("print Docker's columns or a custom template", async () => {
     const request = "GET /v1/engine/services?status=true";
     await using agent = await ScriptedAgent.start(Array.from({ length: 3 }, () => ({ request, answer: JSON.stringify([SERVICE]) })));
     assert.equal(
@@ -100,7 +100,7 @@ describe("commands of the docker command line", () => {
     assert.equal(table.out, "NAME      REPLICAS\nweb       1/2\n");
   });
 
-  it("end with docker's exit codes and words", async () => {
+  it("use Docker's exit codes and error messages", async () => {
     const flag = await kvorum(["service", "create", "--nosuch"]);
     assert.deepEqual([flag.code, flag.err], [125, "unknown flag: --nosuch\nSee 'kvorum service create --help'.\n"]);
     const value = await kvorum(["service", "create", "--replicas", "x", "nginx"]);
@@ -119,19 +119,19 @@ describe("commands of the docker command line", () => {
     assert.deepEqual([refused.code, refused.err], [1, `Error response from daemon: This node is not a swarm manager. ${advice}\n`]);
   });
 
-  it("read an environment file themselves, where Node would take it for its own", async () => {
-    const folder = scratchFolder("env-file");
+  it("handle --env-file themselves instead of letting Node intercept it", async () => {
+    const directory = createTempDirectory("env-file");
     try {
-      writeFileSync(join(folder, "env"), "# of the service\nA=1\n");
-      const args = ["service", "create", "--env-file", join(folder, "missing"), "nginx"];
+      writeFileSync(join(directory, "env"), "# of the service\nA=1\n");
+      const args = ["service", "create", "--env-file", join(directory, "missing"), "nginx"];
       const { status, stderr } = spawnSync(PROGRAM, args, { encoding: "utf8", env: { ...process.env, KVORUM_HTTP_ADDR: "127.0.0.1:1" } });
       assert.equal(status, 1);
       assert.match(stderr, /^open .*missing: no such file or directory\n$/);
       await using agent = await ScriptedAgent.start([{ request: "POST /v1/engine/services/create", answer: "{}" }]);
-      await kvorum(["service", "create", "-d", "--env-file", join(folder, "env"), "nginx"], { env: agent.env });
-      assert.match(agent.asked[0]?.body ?? "", /"Env":\["A=1"\]/);
+      await kvorum(["service", "create", "-d", "--env-file", join(directory, "env"), "nginx"], { env: agent.env });
+      assert.match(agent.requests[0]?.body ?? "", /"Env":\["A=1"\]/);
     } finally {
-      removeFolder(folder);
+      removeDirectory(directory);
     }
   });
 });

@@ -38,7 +38,7 @@ describe("parseFlags", () => {
     ["-s a -s b", { s: "b" }],
   ];
   for (const [line, values, rest = []] of good) {
-    it(`reads "${line}"`, () => {
+    it(`parses "${line}"`, () => {
       const parsed = parseFlags(SPECS, line === "" ? [] : line.split(" "));
       assert.deepEqual(Object.fromEntries(parsed.values), values);
       assert.deepEqual(parsed.rest, rest);
@@ -61,7 +61,7 @@ describe("parseFlags", () => {
     ["-fd 3", 'invalid value "3" for flag -fd: time: missing unit in duration "3"'],
   ];
   for (const [line, message] of bad)
-    it(`refuses "${line}" in Go's words`, () => assert.throws(() => parseFlags(SPECS, line.split(" ")), { name: "FlagError", message }));
+    it(`rejects "${line}" with Go's error message`, () => assert.throws(() => parseFlags(SPECS, line.split(" ")), { name: "FlagError", message }));
 
-  for (const line of ["-h", "-help", "--help"]) it(`asks for help by ${line}`, () => assert.throws(() => parseFlags(SPECS, [line]), { name: "HelpRequest" }));
+  for (const line of ["-h", "-help", "--help"]) it(`treats ${line} as a help request`, () => assert.throws(() => parseFlags(SPECS, [line]), { name: "HelpRequest" }));
 });

@@ -2,14 +2,14 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { type Exchange, entry, kvorum, type Outcome, type RunOptions, ScriptedAgent } from "./support.ts";
 
-/** Runs a command line against an agent with a script, and checks that all of the script was asked for. */
-async function against(script: readonly Exchange[], argv: readonly string[], options: RunOptions = {}): Promise<Outcome> {
+/** Runs a command against a scripted agent, and checks that it sent every expected request. */
+async function runWithAgent(script: readonly Exchange[], argv: readonly string[], options: RunOptions = {}): Promise<Outcome> {
   await using agent = await ScriptedAgent.start(script);
   const outcome = await kvorum(argv, { ...options, env: { ...agent.env, ...options.env } });
-  assert.deepEqual(agent.left, [], outcome.err);
+  assert.deepEqual(agent.pendingRequests, [], outcome.err);
   return outcome;
 }
 
@@ -18,28 +18,28 @@ function list(...entries: readonly Record<string, unknown>[]): string {
 }
 
 describe("kv get", () => {
-  it("prints a value as it is, and a line end", async () => {
-    const outcome = await against([{ request: "GET /v1/kv/a/b", answer: list(entry("a/b", "one\ntwo")) }], ["kv", "get", "a/b"]);
+  it("prints the raw value followed by a newline", async () => {
+    const outcome = await runWithAgent([{ request: "GET /v1/kv/a/b", answer: list(entry("a/b", "one\ntwo")) }], ["kv", "get", "a/b"]);
     assert.deepEqual(outcome, { code: 0, out: "one\ntwo\n", err: "" });
   });
 
-  it("prints all about a key with -detailed, flags beyond 2^53 whole", async () => {
+  it("prints all metadata with -detailed, including flags above 2^53", async () => {
     const answer = `[{"LockIndex":2,"Key":"a","Flags":18446744073709551615,"Value":"MQ==","Session":"s-1","CreateIndex":7,"ModifyIndex":9}]`;
-    const { out } = await against([{ request: "GET /v1/kv/a", answer }], ["kv", "get", "-detailed", "a"]);
+    const { out } = await runWithAgent([{ request: "GET /v1/kv/a", answer }], ["kv", "get", "-detailed", "a"]);
     assert.equal(
       out,
       `CreateIndex      7\nFlags            18446744073709551615\nKey              a\nLockIndex        2\nModifyIndex      9\nSession          s-1\nValue            1\n`,
     );
   });
 
-  it("lists keys with values, empty ones too", async () => {
+  it("lists keys with their values, including empty values", async () => {
     const answer = list(entry("a", "1"), entry("b", null));
-    assert.equal((await against([{ request: "GET /v1/kv/?recurse=", answer }], ["kv", "get", "-recurse"])).out, "a:1\nb:\n");
-    assert.equal((await against([{ request: "GET /v1/kv/?recurse=", answer }], ["kv", "get", "-recurse", "-base64"])).out, "a:MQ==\nb:\n");
+    assert.equal((await runWithAgent([{ request: "GET /v1/kv/?recurse=", answer }], ["kv", "get", "-recurse"])).out, "a:1\nb:\n");
+    assert.equal((await runWithAgent([{ request: "GET /v1/kv/?recurse=", answer }], ["kv", "get", "-recurse", "-base64"])).out, "a:MQ==\nb:\n");
   });
 
   it("lists names up to a separator", async () => {
-    const run = (argv: readonly string[], request: string): Promise<Outcome> => against([{ request, answer: '["a/","b"]' }], ["kv", "get", "-keys", ...argv]);
+    const run = (argv: readonly string[], request: string): Promise<Outcome> => runWithAgent([{ request, answer: '["a/","b"]' }], ["kv", "get", "-keys", ...argv]);
     assert.equal((await run([], "GET /v1/kv/?keys=&separator=%2F")).out, "a/\nb\n");
     assert.equal((await run(["-separator="], "GET /v1/kv/?keys=")).out, "a/\nb\n");
     assert.equal((await run(["-separator", "-", "x"], "GET /v1/kv/x?keys=&separator=-")).out, "a/\nb\n");
@@ -51,40 +51,40 @@ describe("kv get", () => {
       env: { CONSUL_HTTP_TOKEN: "secret" },
     });
     assert.equal(code, 0);
-    assert.equal(agent.asked[0]?.headers["x-consul-token"], "secret");
+    assert.equal(agent.requests[0]?.headers["x-consul-token"], "secret");
   });
 
-  it("takes KVORUM_ names before CONSUL_ names", async () => {
+  it("prefers KVORUM_ variables to CONSUL_ variables", async () => {
     await using agent = await ScriptedAgent.start([{ request: "GET /v1/kv/a", answer: list(entry("a", "1")) }]);
     const { code } = await kvorum(["kv", "get", "a"], { env: { CONSUL_HTTP_ADDR: "127.0.0.1:1", KVORUM_HTTP_ADDR: agent.address } });
     assert.equal(code, 0);
   });
 
-  it("asks on a unix socket", async () => {
-    const folder = scratchFolder("unix");
+  it("connects over a Unix socket", async () => {
+    const directory = createTempDirectory("unix");
     try {
-      const path = join(folder, "s");
+      const path = join(directory, "s");
       await using agent = await ScriptedAgent.start([{ request: "GET /v1/kv/a", answer: list(entry("a", "1")) }], path);
       assert.equal((await kvorum(["kv", "get", "a"], { env: { CONSUL_HTTP_ADDR: `unix://${path}` } })).out, "1\n");
-      assert.deepEqual(agent.left, []);
+      assert.deepEqual(agent.pendingRequests, []);
     } finally {
-      removeFolder(folder);
+      removeDirectory(directory);
     }
   });
 
-  it("is an error for a key that is not there, or a status that is none of success", async () => {
-    assert.deepEqual(await against([{ request: "GET /v1/kv/a", status: 404 }], ["kv", "get", "a"]), { code: 1, out: "", err: "Error! No key exists at: a\n" });
-    const { err } = await against([{ request: "GET /v1/kv/a", status: 500, answer: "No cluster leader" }], ["kv", "get", "a"]);
+  it("fails for a missing key or an error status", async () => {
+    assert.deepEqual(await runWithAgent([{ request: "GET /v1/kv/a", status: 404 }], ["kv", "get", "a"]), { code: 1, out: "", err: "Error! No key exists at: a\n" });
+    const { err } = await runWithAgent([{ request: "GET /v1/kv/a", status: 500, answer: "No cluster leader" }], ["kv", "get", "a"]);
     assert.equal(err, "Error querying Consul agent: Unexpected response code: 500 (No cluster leader)\n");
   });
 
-  it("says when nobody is there", async () => {
+  it("reports a refused connection", async () => {
     const { code, err } = await kvorum(["kv", "get", "a"], { env: { CONSUL_HTTP_ADDR: "127.0.0.1:1" } });
     assert.equal(code, 1);
     assert.equal(err, 'Error querying Consul agent: Get "http://127.0.0.1:1/v1/kv/a": dial tcp 127.0.0.1:1: connect: connection refused\n');
   });
 
-  it("asks by https where that is said", async () => {
+  it("uses HTTPS when configured", async () => {
     const { code, err } = await kvorum(["kv", "get", "a"], { env: { CONSUL_HTTP_ADDR: "https://127.0.0.1:1" } });
     assert.equal(code, 1);
     assert.match(err, /Get "https:\/\/127\.0\.0\.1:1\/v1\/kv\/a": dial tcp 127\.0\.0\.1:1: connect: connection refused/);
@@ -95,25 +95,25 @@ describe("kv get", () => {
 });
 
 describe("kv put", () => {
-  it("writes text, standard input, files and base 64", async () => {
-    const folder = scratchFolder("put");
+  it("writes values from arguments, standard input, files and base64", async () => {
+    const directory = createTempDirectory("put");
     try {
-      writeFileSync(join(folder, "f"), "from file");
+      writeFileSync(join(directory, "f"), "from file");
       const put = (body: string, argv: readonly string[], options?: RunOptions): Promise<Outcome> =>
-        against([{ request: "PUT /v1/kv/k", body, answer: "true" }], ["kv", "put", ...argv], options);
+        runWithAgent([{ request: "PUT /v1/kv/k", body, answer: "true" }], ["kv", "put", ...argv], options);
       assert.deepEqual(await put("text", ["k", "text"]), { code: 0, out: "Success! Data written to: k\n", err: "" });
       await put("", ["k"]);
       await put("typed", ["k", "-"], { input: "typed" });
-      await put("from file", ["k", `@${join(folder, "f")}`]);
+      await put("from file", ["k", `@${join(directory, "f")}`]);
       await put("hello", ["-base64", "k", "aGVsbG8="]);
     } finally {
-      removeFolder(folder);
+      removeDirectory(directory);
     }
   });
 
-  it("sends flags and conditions, and reports each in its own words", async () => {
+  it("sends flags and conditions, and prints a specific message for each result", async () => {
     const put = (request: string, answer: string, argv: readonly string[]): Promise<Outcome> =>
-      against([{ request, answer }], ["kv", "put", ...argv, "k", "v"]);
+      runWithAgent([{ request, answer }], ["kv", "put", ...argv, "k", "v"]);
     await put("PUT /v1/kv/k?flags=18446744073709551615", "true", ["-flags=18446744073709551615"]);
     assert.equal((await put("PUT /v1/kv/k?cas=5", "true", ["-cas", "-modify-index=5"])).out, "Success! Data written to: k\n");
     assert.equal((await put("PUT /v1/kv/k?cas=5", "false", ["-cas", "-modify-index=5"])).err, "Error! Did not write to k: CAS failed\n");
@@ -123,8 +123,8 @@ describe("kv put", () => {
     assert.equal((await put("PUT /v1/kv/k?release=s", "false", ["-release", "-session=s"])).err, "Error! Did not release lock\n");
   });
 
-  it("escapes what a path cannot hold", async () => {
-    await against([{ request: "PUT /v1/kv/%C3%A4%20%3F%25%23/b/", answer: "true" }], ["kv", "put", "ä ?%#/b/", "v"]);
+  it("percent-encodes special characters in the key", async () => {
+    await runWithAgent([{ request: "PUT /v1/kv/%C3%A4%20%3F%25%23/b/", answer: "true" }], ["kv", "put", "ä ?%#/b/", "v"]);
   });
 
   const refused: readonly (readonly [argv: readonly string[], err: string])[] = [
@@ -137,13 +137,13 @@ describe("kv put", () => {
     [["-base64", "a", "???"], "Error! Cannot base 64 decode data: illegal base64 data at input byte 0\n"],
   ];
   for (const [argv, err] of refused) {
-    it(`refuses ${JSON.stringify(argv)} without asking anybody`, async () => assert.deepEqual(await kvorum(["kv", "put", ...argv]), { code: 1, out: "", err }));
+    it(`rejects ${JSON.stringify(argv)} without sending a request`, async () => assert.deepEqual(await kvorum(["kv", "put", ...argv]), { code: 1, out: "", err }));
   }
 });
 
 describe("kv delete", () => {
-  it("deletes a key, a tree, and under a condition", async () => {
-    const remove = (request: string, answer: string, argv: readonly string[]): Promise<Outcome> => against([{ request, answer }], ["kv", "delete", ...argv]);
+  it("deletes a key, a prefix, or a key with check-and-set", async () => {
+    const remove = (request: string, answer: string, argv: readonly string[]): Promise<Outcome> => runWithAgent([{ request, answer }], ["kv", "delete", ...argv]);
     assert.equal((await remove("DELETE /v1/kv/k", "true", ["/k"])).out, "Success! Deleted key: k\n");
     assert.equal((await remove("DELETE /v1/kv/k/?recurse=", "true", ["-recurse", "k/"])).out, "Success! Deleted keys with prefix: k/\n");
     assert.equal((await remove("DELETE /v1/kv/k?cas=3", "true", ["-cas", "-modify-index=3", "k"])).out, "Success! Deleted key: k\n");
@@ -158,25 +158,25 @@ describe("kv delete", () => {
     [["-cas", "-recurse", "-modify-index=4", "a"], "Cannot specify both -cas and -recurse!\n"],
   ];
   for (const [argv, err] of refused) {
-    it(`refuses ${JSON.stringify(argv)}`, async () => assert.deepEqual(await kvorum(["kv", "delete", ...argv]), { code: 1, out: "", err }));
+    it(`rejects ${JSON.stringify(argv)}`, async () => assert.deepEqual(await kvorum(["kv", "delete", ...argv]), { code: 1, out: "", err }));
   }
 });
 
 describe("kv export and import", () => {
   const exported = `[\n\t{\n\t\t"key": "d/",\n\t\t"flags": 0,\n\t\t"value": ""\n\t},\n\t{\n\t\t"key": "d/x\\u0026",\n\t\t"flags": 18446744073709551615,\n\t\t"value": "MQ=="\n\t}\n]\n`;
 
-  it("prints entries, folders too, as Consul's import reads them", async () => {
+  it("exports entries, including directory keys, in Consul's import format", async () => {
     const answer = `[{"Key":"d/","Flags":0,"Value":null},{"Key":"d/x&","Flags":18446744073709551615,"Value":"MQ=="}]`;
-    assert.equal((await against([{ request: "GET /v1/kv/d?recurse=", answer }], ["kv", "export", "/d"])).out, exported);
-    assert.equal((await against([{ request: "GET /v1/kv/d?recurse=", status: 404 }], ["kv", "export", "d"])).out, "[]\n");
+    assert.equal((await runWithAgent([{ request: "GET /v1/kv/d?recurse=", answer }], ["kv", "export", "/d"])).out, exported);
+    assert.equal((await runWithAgent([{ request: "GET /v1/kv/d?recurse=", status: 404 }], ["kv", "export", "d"])).out, "[]\n");
   });
 
-  it("writes back what was exported", async () => {
+  it("imports exported entries", async () => {
     const script = [
       { request: "PUT /v1/kv/d/", body: "", answer: "true" },
       { request: "PUT /v1/kv/d/x%26?flags=18446744073709551615", body: "1", answer: "true" },
     ];
-    assert.equal((await against(script, ["kv", "import", "-"], { input: exported })).out, "Imported: d/\nImported: d/x&\n");
+    assert.equal((await runWithAgent(script, ["kv", "import", "-"], { input: exported })).out, "Imported: d/\nImported: d/x&\n");
   });
 
   const refused: readonly (readonly [argv: readonly string[], err: string])[] = [
@@ -189,15 +189,15 @@ describe("kv export and import", () => {
     [["@nosuch"], "Error! Failed to read file: open nosuch: no such file or directory\n"],
   ];
   for (const [argv, err] of refused)
-    it(`refuses ${JSON.stringify(argv)}`, async () => assert.deepEqual(await kvorum(["kv", "import", ...argv]), { code: 1, out: "", err }));
+    it(`rejects ${JSON.stringify(argv)}`, async () => assert.deepEqual(await kvorum(["kv", "import", ...argv]), { code: 1, out: "", err }));
 
-  it("says how a file is named when its name is taken for the data", async () => {
-    const folder = scratchFolder("import");
-    const file = join(folder, "kv.json");
+  it("suggests @FILE when DATA is the name of a file", async () => {
+    const directory = createTempDirectory("import");
+    const file = join(directory, "kv.json");
     writeFileSync(file, exported);
     const { code, err } = await kvorum(["kv", "import", file]);
     assert.equal(code, 1);
     assert.match(err, new RegExp(`^Cannot unmarshal data: .*\\nDATA is the JSON itself. To read the file, write @${file}\\n$`));
-    removeFolder(folder);
+    removeDirectory(directory);
   });
 });

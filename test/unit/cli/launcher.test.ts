@@ -5,23 +5,23 @@ import { totalmem } from "node:os";
 import { dirname, join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { ROOT } from "../../architecture/files.ts";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 
-/** An installation as npm makes it below a prefix, with a program in Node's place that says how it was called. */
+/** Uses an npm-style installation under a prefix, with a fake Node that prints its arguments. */
 describe("bin/kvorum", () => {
   let prefix = "";
   let program = "";
 
   before(() => {
-    prefix = scratchFolder("launcher");
+    prefix = createTempDirectory("launcher");
     const folder = join(prefix, "lib", "node_modules", "kvorum", "bin");
     program = join(folder, "kvorum");
     mkdirSync(folder, { recursive: true });
     cpSync(join(ROOT, "bin", "kvorum"), program);
   });
-  after(() => removeFolder(prefix));
+  after(() => removeDirectory(prefix));
 
-  function putNode(path: string): void {
+  function writeFakeNode(path: string): void {
     mkdirSync(dirname(path), { recursive: true });
     writeFileSync(path, `#!/bin/sh\necho "${path} $*"\n`);
     chmodSync(path, 0o755);
@@ -32,8 +32,8 @@ describe("bin/kvorum", () => {
     return { status, out: stdout + stderr };
   }
 
-  it("finds the Node that npm installed it beside, with a PATH that names no Node, through links", () => {
-    putNode(join(prefix, "bin", "node"));
+  it("finds Node in the npm prefix when it is not in PATH, including through symlinks", () => {
+    writeFakeNode(join(prefix, "bin", "node"));
     const link = join(prefix, "bin", "kvorum");
     symlinkSync("../lib/node_modules/kvorum/bin/kvorum", link);
     const tools = join(prefix, "tools");
@@ -42,22 +42,22 @@ describe("bin/kvorum", () => {
     for (const command of [program, link]) assert.match(start(command, { PATH: tools }).out, /\/bin\/node -- .*\/kvorum kv get a b\n$/);
   });
 
-  it("prefers the Node of PATH to others that lie about, one that came with it to that, and the one of KVORUM_NODE to all", () => {
+  it("prefers KVORUM_NODE, then the bundled Node, then the one in PATH", () => {
     const inPath = join(prefix, "path", "node");
     const own = join(prefix, "lib", "node_modules", "kvorum", "runtime", "node");
     const named = join(prefix, "named");
     const PATH = dirname(inPath);
-    putNode(inPath);
+    writeFakeNode(inPath);
     assert(start(program, { PATH }).out.startsWith(inPath));
-    putNode(own);
+    writeFakeNode(own);
     assert(start(program, { PATH }).out.startsWith(own));
-    putNode(named);
+    writeFakeNode(named);
     assert(start(program, { PATH, KVORUM_NODE: named }).out.startsWith(named));
   });
 
-  it("lets an agent's heap have three quarters of the memory, unless NODE_OPTIONS sets a limit", () => {
+  it("limits an agent's heap to three quarters of memory unless NODE_OPTIONS sets a limit", () => {
     const KVORUM_NODE = join(prefix, "named");
-    putNode(KVORUM_NODE);
+    writeFakeNode(KVORUM_NODE);
     const limitWith = (env: object): number =>
       Number(/--max-old-space-size=(\d+)/.exec(spawnSync(program, ["agent"], { env: { KVORUM_NODE, ...env }, encoding: "utf8" }).stdout)?.[1] ?? 0);
     const megabytes = Math.floor(Math.min(totalmem(), process.constrainedMemory() || Number.POSITIVE_INFINITY) / 2 ** 20);
@@ -66,7 +66,7 @@ describe("bin/kvorum", () => {
     assert.doesNotMatch(spawnSync(program, ["agent"], { env: { KVORUM_NODE, NODE_OPTIONS: "--max-semi-space-size=16" }, encoding: "utf8" }).stdout, /semi/);
   });
 
-  it("says so when KVORUM_NODE names none", () => {
+  it("fails when KVORUM_NODE is not an executable", () => {
     const { status, out } = start(program, { PATH: "/nowhere", KVORUM_NODE: "/no/such/node" });
     assert.equal(status, 127);
     assert.equal(out, "kvorum: KVORUM_NODE is /no/such/node, which is no program\n");

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { withoutSecrets } from "../../../src/cli/process-list.ts";
+import { redactSecretArguments } from "../../../src/cli/process-list.ts";
 
-describe("a command line as the list of processes shows it", () => {
+describe("command-line redaction", () => {
   const lines: readonly (readonly [given: string, shown: string | undefined])[] = [
     ["kv get -token=s3cret a", "kv get -token=*** a"],
     ["kv get --token s3cret a", "kv get --token *** a"],
@@ -16,9 +16,9 @@ describe("a command line as the list of processes shows it", () => {
     ["kv get -token-file=/t token", undefined],
     ["service create --secret db nginx", undefined],
   ];
-  for (const [given, shown] of lines) {
-    it(`${shown === undefined ? "is as it was" : "has no secret"}: ${given}`, () => {
-      assert.deepEqual(withoutSecrets(given.split(" ")), shown?.split(" "));
+  for (const [input, expected] of lines) {
+    it(`${expected === undefined ? "leaves unchanged" : "redacts the secret"}: ${input}`, () => {
+      assert.deepEqual(redactSecretArguments(input.split(" ")), expected?.split(" "));
     });
   }
 });

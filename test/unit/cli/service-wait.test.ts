@@ -28,7 +28,7 @@ async function update(spec: object, polls: readonly Poll[]) {
   ];
   await using agent = await ScriptedAgent.start(script);
   const result = await kvorum(["service", "update", "--label-add", "a=1", "app"], { env: agent.env });
-  assert.equal(agent.asked.length, script.length);
+  assert.equal(agent.requests.length, script.length);
   return result;
 }
 

@@ -3,26 +3,26 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { freeLoopback } from "../../support/addresses.ts";
-import { isAlive, RunningProgram, removeFolder, scratchFolder } from "../../support/processes.ts";
+import { isAlive, RunningProgram, removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 import { ServerProcess } from "../../support/server-process.ts";
 import { until } from "../../support/until.ts";
 
 describe("signals", { timeout: 120_000 }, () => {
-  const folder = scratchFolder("signals-of-commands");
+  const folder = createTempDirectory("signals-of-commands");
   let agent: ServerProcess;
 
   before(async () => {
     agent = new ServerProcess({ program: PROGRAM, name: "a", address: `${await freeLoopback()}.1`, folder, config: { bootstrap: true } });
     agent.start();
-    await until("there is a leader", async () => (await agent.api.ask("GET", "/v1/status/leader")).body.length > 2);
+    await until("there is a leader", async () => (await agent.api.request("GET", "/v1/status/leader")).body.length > 2);
   });
   after(async () => {
     await agent.kill();
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
-  it("SIGUSR1 prints an agent's metrics, and opens no debugger (Consul docs, telemetry)", async () => {
+  it("SIGUSR1 prints an agent's metrics and does not open the debugger", async () => {
     // A dump covers only the current interval, which may not have any samples yet.
     const sample = /^\[.* UTC\]\[S\] 'consul\.[\w.]+': Count: \d+/m;
     const gauge = /^\[[-0-9]+ [:0-9]+ \+0000 UTC\]\[G\] 'consul\.[^']*runtime\.alloc_bytes': \d+\.\d{3}$/m;
@@ -34,33 +34,33 @@ describe("signals", { timeout: 120_000 }, () => {
     assert.doesNotMatch(agent.process.log(), /Debugger/);
   });
 
-  it("what Go programs take no notice of does not end an agent", async () => {
+  it("an agent survives the signals that Go programs ignore", async () => {
     for (const signal of ["SIGUSR2", "SIGALRM", "SIGVTALRM", "SIGPROF", "SIGIO", "SIGPWR", "SIGXCPU", "SIGPIPE"] as const) agent.process.signal(signal);
 
-    assert.equal((await agent.api.ask("GET", "/v1/status/leader")).status, 200);
+    assert.equal((await agent.api.request("GET", "/v1/status/leader")).status, 200);
   });
 
-  /** `lock` with a program that notes its number, once it runs. */
+  /** Starts `lock` with a child that writes its PID to a file, and waits until the child runs. */
   async function lock(name: string, before: readonly string[] = []): Promise<{ readonly holder: RunningProgram; readonly program: number }> {
-    const note = join(folder, name);
-    const words = [...before, PROGRAM, "lock", `-http-addr=${agent.address}:8500`, "-token=s3cret", `jobs/${name}`, `echo $$ >${note}; exec sleep 60`];
-    const holder = new RunningProgram({ command: "/usr/bin/env", args: words, logFile: `${note}.log` });
-    await until("the program runs", async () => existsSync(note) && readFileSync(note, "utf8").endsWith("\n"));
-    return { holder, program: Number(readFileSync(note, "utf8")) };
+    const pidFile = join(folder, name);
+    const words = [...before, PROGRAM, "lock", `-http-addr=${agent.address}:8500`, "-token=s3cret", `jobs/${name}`, `echo $$ >${pidFile}; exec sleep 60`];
+    const holder = new RunningProgram({ command: "/usr/bin/env", args: words, logFile: `${pidFile}.log` });
+    await until("the program runs", async () => existsSync(pidFile) && readFileSync(pidFile, "utf8").endsWith("\n"));
+    return { holder, program: Number(readFileSync(pidFile, "utf8")) };
   }
 
   for (const signal of ["SIGHUP", "SIGQUIT", "SIGTERM"] as const) {
-    it(`${signal} ends the program of lock and gives the lock back`, async () => {
+    it(`${signal} terminates the child of lock and releases the lock`, async () => {
       const { holder, program } = await lock(signal);
       holder.signal(signal);
 
       await holder.exited;
       assert.equal(isAlive(program), false);
-      assert.equal((await agent.api.ask("GET", `/v1/kv/jobs/${signal}/.lock`)).status, 404, holder.log());
+      assert.equal((await agent.api.request("GET", `/v1/kv/jobs/${signal}/.lock`)).status, 404, holder.log());
     });
   }
 
-  it("a token is not in the list of processes, and the rest of the command line is", async () => {
+  it("the process list shows the command line with the token redacted", async () => {
     const { holder, program } = await lock("listed");
     const of = (pid: number, file: string): string => readFileSync(`/proc/${pid}/${file}`, "utf8");
 
@@ -73,11 +73,11 @@ describe("signals", { timeout: 120_000 }, () => {
     await holder.exited;
   });
 
-  it("SIGHUP does not end a command that nohup started", async () => {
+  it("SIGHUP does not terminate a command started with nohup", async () => {
     const { holder, program } = await lock("nohup", ["nohup"]);
     holder.signal("SIGHUP");
     holder.signal("SIGUSR2");
-    await agent.api.ask("GET", "/v1/status/leader");
+    await agent.api.request("GET", "/v1/status/leader");
 
     assert.equal(holder.running && isAlive(program), true);
     await holder.terminate();

@@ -14,7 +14,7 @@ export interface RunOptions {
   readonly input?: string | Buffer;
 }
 
-/** Runs a command line in this process and gives what it printed. */
+/** Runs a command line in this process and returns its exit code and output. */
 export async function kvorum(argv: readonly string[], { env = {}, input = "" }: RunOptions = {}): Promise<Outcome> {
   const out: Buffer[] = [];
   const err: string[] = [];
@@ -30,7 +30,7 @@ export async function kvorum(argv: readonly string[], { env = {}, input = "" }: 
   return { code, out: Buffer.concat(out).toString("utf8"), err: err.join("") };
 }
 
-/** One request that is expected, and its answer. */
+/** An expected request and its response. */
 export interface Exchange {
   /** Method, path and query, as sent. */
   readonly request: string;
@@ -40,10 +40,10 @@ export interface Exchange {
   readonly answer?: string | Buffer;
 }
 
-/** An agent that answers what it was told to, in this order, and notes what it was asked. */
+/** A mock agent that sends scripted responses in order and records the requests it receives. */
 export class ScriptedAgent implements AsyncDisposable {
-  readonly asked: { readonly request: string; readonly body: string; readonly headers: IncomingMessage["headers"] }[] = [];
-  readonly #server = createServer((request, response) => void this.#answer(request, response));
+  readonly requests: { readonly request: string; readonly body: string; readonly headers: IncomingMessage["headers"] }[] = [];
+  readonly #server = createServer((request, response) => void this.#respond(request, response));
   readonly #script: Exchange[];
 
   private constructor(script: readonly Exchange[]) {
@@ -68,21 +68,21 @@ export class ScriptedAgent implements AsyncDisposable {
     return { CONSUL_HTTP_ADDR: this.address };
   }
 
-  /** What the script held and nobody asked for. */
-  get left(): readonly string[] {
+  /** The expected requests that have not been received. */
+  get pendingRequests(): readonly string[] {
     return this.#script.map(({ request }) => request);
   }
 
-  async #answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const chunks: Buffer[] = [];
     for await (const chunk of request as AsyncIterable<Buffer>) chunks.push(chunk);
     const body = Buffer.concat(chunks).toString("utf8");
     const line = `${request.method} ${request.url}`;
-    this.asked.push({ request: line, body, headers: request.headers });
+    this.requests.push({ request: line, body, headers: request.headers });
     const next = this.#script.shift();
     const expected = next !== undefined && next.request === line && (next.body === undefined || next.body === body);
     if (!expected) {
-      response.writeHead(599).end(`the script has ${next === undefined ? "nothing" : `${next.request} ${next.body ?? ""}`}, asked was ${line} ${body}`);
+      response.writeHead(599).end(`expected ${next === undefined ? "no request" : `${next.request} ${next.body ?? ""}`}, received ${line} ${body}`);
       return;
     }
     response.writeHead(next.status ?? 200, { ...next.headers }).end(next.answer ?? "");
@@ -94,8 +94,8 @@ export class ScriptedAgent implements AsyncDisposable {
   }
 }
 
-/** An entry as the API lists it. */
-export function entry(key: string, value: string | null, more: Readonly<Record<string, unknown>> = {}): Record<string, unknown> {
+/** Builds a KV entry in the API's format. */
+export function entry(key: string, value: string | null, overrides: Readonly<Record<string, unknown>> = {}): Record<string, unknown> {
   const encoded = value === null ? null : Buffer.from(value).toString("base64");
-  return { LockIndex: 0, Key: key, Flags: 0, Value: encoded, CreateIndex: 7, ModifyIndex: 9, ...more };
+  return { LockIndex: 0, Key: key, Flags: 0, Value: encoded, CreateIndex: 7, ModifyIndex: 9, ...overrides };
 }

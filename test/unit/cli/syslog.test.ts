@@ -5,7 +5,7 @@ import { createInterface } from "node:readline";
 import { describe, it } from "node:test";
 import { Syslog } from "../../../src/cli/syslog.ts";
 import { cannotRun } from "../../support/missing.ts";
-import { scratchFolder } from "../../support/processes.ts";
+import { createTempDirectory } from "../../support/processes.ts";
 
 const RECEIVER = `
 import socket, sys
@@ -17,7 +17,7 @@ print(s.recv(9999).decode(), flush=True)`;
 describe("Syslog", () => {
   it("reports an absent daemon once, and sends lines with their priority when it is back", async (t) => {
     if (process.platform !== "linux" || spawnSync("python3", ["-V"]).status !== 0) return cannotRun(t, "Linux and Python 3, to receive datagrams");
-    const path = join(scratchFolder("syslog"), "log");
+    const path = join(createTempDirectory("syslog"), "log");
     const errors: string[] = [];
     using syslog = await Syslog.open("local1", (message) => errors.push(message), path);
     syslog.write("lost\n", "info");

@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, it } from "node:test";
-import { scratchFolder } from "../../support/processes.ts";
+import { createTempDirectory } from "../../support/processes.ts";
 import { type Exchange, kvorum, ScriptedAgent } from "./support.ts";
 
-const directory = scratchFolder("text-input");
+const directory = createTempDirectory("text-input");
 
 const ENCODINGS: Record<string, (text: string) => Buffer> = {
   "UTF-8 with a BOM": (text) => Buffer.from(`\ufeff${text}`),
@@ -39,7 +39,7 @@ async function run(args: string, name: string, content: Buffer, script: readonly
   writeFileSync(path, content);
   await using agent = await ScriptedAgent.start(script);
   const outcome = await kvorum(args.replace("FILE", path).split(" "), { env: agent.env, input: content });
-  return { ...outcome, requests: agent.asked.map(({ request, body, headers }) => [request, body, headers["x-consul-token"]]) };
+  return { ...outcome, requests: agent.requests.map(({ request, body, headers }) => [request, body, headers["x-consul-token"]]) };
 }
 
 describe("commands that read a text file", () => {

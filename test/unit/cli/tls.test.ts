@@ -4,16 +4,16 @@ import { X509Certificate } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
-import { removeFolder, scratchFolder } from "../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../support/processes.ts";
 import { PROGRAM } from "../../support/programs.ts";
 
-describe("tls (Consul docs, commands: tls)", () => {
-  const folder = scratchFolder("tls");
-  after(() => removeFolder(folder));
+describe("tls", () => {
+  const folder = createTempDirectory("tls");
+  after(() => removeDirectory(folder));
   const run = (...args: readonly string[]) => spawnSync(PROGRAM, ["tls", ...args], { cwd: folder, encoding: "utf8" });
   const certificate = (name: string): X509Certificate => new X509Certificate(readFileSync(join(folder, name)));
 
-  it("makes an authority once, and certificates that it has signed, under Consul's names", () => {
+  it("creates a CA only once, and signs certificates using Consul's file names", () => {
     assert.equal(run("ca", "create").stdout, "==> Saved consul-agent-ca.pem\n==> Saved consul-agent-ca-key.pem\n");
     const again = run("ca", "create");
     assert.deepEqual([again.status, again.stderr], [1, "consul-agent-ca.pem already exists.\n"]);
@@ -26,19 +26,19 @@ describe("tls (Consul docs, commands: tls)", () => {
     assert.match(server.stderr, /^==> WARNING: Server Certificates/);
     run("cert", "create", "-client", "-additional-ipaddress=10.0.0.1", "-additional-dnsname=a.b");
 
-    const authority = certificate("consul-agent-ca.pem");
+    const ca = certificate("consul-agent-ca.pem");
     for (const [name, names] of [
       ["dc2-server-consul-0.pem", "DNS:n1.server.dc2.consul, DNS:server.dc2.consul, DNS:localhost, IP Address:127.0.0.1"],
       ["dc1-client-consul-0.pem", "DNS:a.b, DNS:client.dc1.consul, DNS:localhost, IP Address:10.0.0.1, IP Address:127.0.0.1"],
     ] as const) {
-      const made = certificate(name);
-      assert.equal(made.checkIssued(authority) && made.verify(authority.publicKey), true, name);
-      assert.equal(made.subjectAltName, names);
+      const issued = certificate(name);
+      assert.equal(issued.checkIssued(ca) && issued.verify(ca.publicKey), true, name);
+      assert.equal(issued.subjectAltName, names);
     }
     assert.equal(statSync(join(folder, "dc2-server-consul-0-key.pem")).mode & 0o777, 0o600);
   });
 
-  it("signs with an authority of openssl, and refuses a key that is another's", () => {
+  it("signs with a CA created by openssl, and rejects a mismatched key", () => {
     const openssl = (...args: readonly string[]) => spawnSync("openssl", args, { cwd: folder, encoding: "utf8" }).status;
     assert.equal(
       openssl("req", "-x509", "-newkey", "rsa:2048", "-nodes", "-subj", "/O=Shop/CN=Own CA", "-days", "9", "-keyout", "own-key.pem", "-out", "own.pem"),

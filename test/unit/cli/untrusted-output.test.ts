@@ -6,15 +6,15 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { describe, it } from "node:test";
 import { readDocument } from "../../../src/cli/docker/compose/document.ts";
-import { dockerTable } from "../../../src/cli/docker/table.ts";
-import { columns } from "../../../src/cli/table.ts";
-import { scratchFolder } from "../../support/processes.ts";
+import { formatDockerTable } from "../../../src/cli/docker/table.ts";
+import { formatColumns } from "../../../src/cli/table.ts";
+import { createTempDirectory } from "../../support/processes.ts";
 import { kvorum, ScriptedAgent } from "./support.ts";
 
 describe("text from the cluster", () => {
   it("cannot add rows or escape sequences to a table", () => {
-    assert.equal(dockerTable([["a\n\u001b[2Jb"]]), "a\\n\\u001b[2Jb\n");
-    assert.equal(columns([["\u009b2J\rb"]]), "\\u009b2J\\rb");
+    assert.equal(formatDockerTable([["a\n\u001b[2Jb"]]), "a\\n\\u001b[2Jb\n");
+    assert.equal(formatColumns([["\u009b2J\rb"]]), "\\u009b2J\\rb");
   });
 
   it("is escaped by inspect --pretty", async () => {
@@ -41,7 +41,7 @@ describe("service logs", () => {
 
 describe("a Docker credential helper that fails", () => {
   it("has its message reported", async () => {
-    const directory = scratchFolder("credentials");
+    const directory = createTempDirectory("credentials");
     writeFileSync(join(directory, "config.json"), '{"credsStore":"test"}');
     writeFileSync(join(directory, "docker-credential-test"), "#!/bin/sh\nread -r registry; echo keyring is locked; exit 1\n", { mode: 0o755 });
     await using agent = await ScriptedAgent.start([]);

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parseJson } from "../../../src/lib/util/json-parse.ts";
-import { decodeCheckDefinition, decodeRegistration, decodeServiceDefinition, decodeTxn, withoutWrapper } from "../../../src/model/index.ts";
+import { decodeCheckDefinition, decodeRegistration, decodeServiceDefinition, decodeTxn, unwrapConfigDefinition } from "../../../src/model/index.ts";
 
-/** Bodies and what Consul 1.8.7 made of them when it was asked. */
+/** Decoders under test. The expected results were recorded from Consul 1.8.7. */
 const decoders = {
   service: (text: string) => decodeServiceDefinition(parseJson(text)),
   check: (text: string) => decodeCheckDefinition(parseJson(text)),
@@ -12,7 +12,7 @@ const decoders = {
 };
 
 const PROXY = (members: string) => `{"Name":"p","Kind":"connect-proxy","Proxy":{${members}}}`;
-const REFUSED: readonly (readonly [kind: keyof typeof decoders, body: string, message: RegExp])[] = [
+const REJECTED: readonly (readonly [kind: keyof typeof decoders, body: string, message: RegExp])[] = [
   ["service", '{"Name":"w","Bogus":1}', /^json: unknown field "Bogus"$/],
   ["service", PROXY('"mesh_gateway":{"Mode":"local"}'), /^json: unknown field "mesh_gateway"$/],
   ["service", PROXY('"DestinationServiceName":"w","destination_service_name":5'), /^json: cannot unmarshal number into/],
@@ -25,44 +25,44 @@ const REFUSED: readonly (readonly [kind: keyof typeof decoders, body: string, me
   ["txn", '[{"KV":{"Verb":"set","Key":"k","Value":[256]}}]', /^json: cannot unmarshal number into/],
 ];
 
-describe("decoders of definitions (Consul 1.8.7)", () => {
-  it("take a definition of a configuration file that is sent as it stands there", () => {
+describe("definition decoders (Consul 1.8.7)", () => {
+  it("accepts a definition in configuration file format", () => {
     const wrapped = parseJson('{"service": {"id": "till-1", "name": "till", "enable_tag_override": true, "check": {"id": "c", "args": ["x"]}}}');
-    const { id, enableTagOverride, checks } = decodeServiceDefinition(withoutWrapper(wrapped, "service"));
+    const { id, enableTagOverride, checks } = decodeServiceDefinition(unwrapConfigDefinition(wrapped, "service"));
     assert.deepEqual([id, enableTagOverride, checks[0]?.id, checks[0]?.args], ["till-1", true, "c", ["x"]]);
-    assert.equal(decodeCheckDefinition(withoutWrapper(parseJson('{"Check": {"name": "n", "ttl": "9s"}}'), "check")).name, "n");
+    assert.equal(decodeCheckDefinition(unwrapConfigDefinition(parseJson('{"Check": {"name": "n", "ttl": "9s"}}'), "check")).name, "n");
     for (const other of ['{"service": {"name": "a"}, "x": 1}', '{"service": 1}', "[]"]) {
       const body = parseJson(other);
-      assert.equal(withoutWrapper(body, "service"), body);
+      assert.equal(unwrapConfigDefinition(body, "service"), body);
     }
   });
 
-  for (const [kind, text, message] of REFUSED) {
-    it(`refuse ${text} as a ${kind}`, () => assert.throws(() => decoders[kind](text), { name: /^Json(Decode|Syntax)Error$/, message }));
+  for (const [kind, text, message] of REJECTED) {
+    it(`rejects ${text} as a ${kind}`, () => assert.throws(() => decoders[kind](text), { name: /^Json(Decode|Syntax)Error$/, message }));
   }
 
-  it("take another spelling where the field itself says nothing", () => {
-    const said = (members: string) => decoders.service(PROXY(members)).proxy?.["DestinationServiceName"];
-    assert.equal(said('"destination_service_name":"x"'), "x");
-    assert.equal(said('"DestinationServiceName":"w","destination_service_name":"x"'), "w");
-    assert.equal(said('"destination_service_name":"x","DestinationServiceName":""'), "x");
+  it("uses an alias only if the field itself is unset", () => {
+    const decodeDestination = (members: string) => decoders.service(PROXY(members)).proxy?.["DestinationServiceName"];
+    assert.equal(decodeDestination('"destination_service_name":"x"'), "x");
+    assert.equal(decodeDestination('"DestinationServiceName":"w","destination_service_name":"x"'), "w");
+    assert.equal(decodeDestination('"destination_service_name":"x","DestinationServiceName":""'), "x");
     assert.deepEqual(decoders.check('{"Name":"c","ScriptArgs":[],"args":["a"]}').args, ["a"]);
   });
 
-  it("let unknown names pass within Connect alone", () => {
+  it("ignores unknown fields inside Connect", () => {
     assert.equal(decoders.service('{"Name":"w","Connect":{"Native":true,"Bogus":1}}').connect?.native, true);
     assert.deepEqual(decoders.catalog('{"Node":"n","Service":{"Service":"w","Connect":{"Native":true,"Bogus":1}}}').service?.connect, { Native: true });
   });
 
-  it("take null for nothing said of a name that was given in another case before", () => {
+  it("ignores null for a field that was already set in a different case", () => {
     assert.equal(decoders.catalog('{"Node":"n","node":null}').node.node, "n");
   });
 
-  it("turn a number of nanoseconds that no int64 holds into the least one", () => {
+  it("converts a duration that overflows int64 to a negative value", () => {
     assert.ok(decoders.check('{"Name":"c","TTL":18446744073709551616}').ttlMs < 0);
   });
 
-  it("read a value of a transaction from a list of octets as well", () => {
+  it("accepts a transaction value as an array of bytes", () => {
     assert.deepEqual(decoders.txn('[{"KV":{"Verb":"set","Key":"k","Value":[104,105,null]}}]'), [
       { kind: "kv", op: { verb: "set", key: "k", value: Uint8Array.from([104, 105, 0]), flags: 0n } },
     ]);

@@ -8,8 +8,8 @@ const CONTEXT: ExpansionContext = {
   task: { id: "t1", slot: 2 },
 };
 
-describe("templates in a service's specification (Docker docs, create services using templates)", () => {
-  it("are filled in where Swarm does it", () => {
+describe("service spec templates", () => {
+  it("expands the same fields as Swarm", () => {
     const expanded = expandContainerSpec(
       {
         Image: "{{.Task.Slot}}",
@@ -27,12 +27,12 @@ describe("templates in a service's specification (Docker docs, create services u
     });
   });
 
-  it("name the node where a global service has no slot", () => {
+  it("uses the node ID as the slot of a global service", () => {
     const expanded = expandContainerSpec({ Hostname: "{{.Task.Slot}}" }, { ...CONTEXT, task: { id: "t1", slot: 0 } });
     assert.equal(expanded.Hostname, "n1");
   });
 
-  it("are refused in Swarm's words", () => {
+  it("rejects an invalid template with Swarm's error message", () => {
     assert.throws(() => expandContainerSpec({ Env: ["L={{.Service.Labels.z}}"] }, CONTEXT), {
       code: "bad-request",
       message:
@@ -40,7 +40,7 @@ describe("templates in a service's specification (Docker docs, create services u
     });
   });
 
-  it("may quote secrets, configs and the environment where a secret or config is one itself", () => {
+  it("lets a templated payload reference secrets, configs and environment variables", () => {
     const context = { ...CONTEXT, env: ["A=x=y"], secrets: new Map([["pass", "word"]]), configs: new Map([["c", "conf"]]) };
     assert.equal(expandPayload('{{.Service.Name}} {{secret "pass"}} {{config "c"}} {{env "A"}}{{env "B"}}', context), "web word conf x=y");
     assert.throws(() => expandPayload('{{secret "no"}}', context), { code: "bad-request", message: /secret target no not found/ });

@@ -48,8 +48,8 @@ const service: ServiceInstance = { ...sampleService("w1", { node: "n", service: 
 const check: Check = { ...sampleCheck("c", { node: "n" }), createIndex: 5, modifyIndex: 6 };
 const body = (value: unknown) => parseJson(JSON.stringify(value));
 
-describe("shapes of answers (Consul 1.8.7)", () => {
-  it("prints a key with all digits of its flags, its session only when it is held", () => {
+describe("response encoding (Consul 1.8.7)", () => {
+  it("encodes a key with full-precision flags, and includes the session only if it is locked", () => {
     assert.equal(
       writeKvEntry(entry),
       String.raw`{"LockIndex":1,"Key":"a\u003cb\u003eé","Flags":18446744073709551615,"Value":"aGVsbG8=","Session":"d9e0f1a2-1111-2222-3333-444455556666","CreateIndex":7,"ModifyIndex":9}`,
@@ -60,7 +60,7 @@ describe("shapes of answers (Consul 1.8.7)", () => {
     );
   });
 
-  it("prints what is not there as null, [] or {} by endpoint", () => {
+  it("encodes missing values as null, [] or {} depending on the endpoint", () => {
     const inCatalog = JSON.parse(writeServiceNodes([{ node, service }]));
     assert.deepEqual([inCatalog[0].ServiceTags, inCatalog[0].ServiceMeta, inCatalog[0].TaggedAddresses], [[], {}, null]);
     const inHealth = JSON.parse(writeCheckedInstances([{ node, service, checks: [check] }]));
@@ -74,16 +74,16 @@ describe("shapes of answers (Consul 1.8.7)", () => {
     assert.deepEqual([inTxn[0].Service.Tags, inTxn[1].Check.ServiceTags], [null, null]);
   });
 
-  it("prints an unknown node as null, or as nulls", () => {
+  it("encodes an unknown node as null or with null fields", () => {
     assert.equal(writeNodeServices(undefined), "null");
     assert.equal(writeNodeServiceList(undefined, false), '{"Node":null,"Services":null}');
     assert.match(writeNodeServices({ node, services: [] }), /"Services":\{\}\}$/);
     assert.match(writeNodeServiceList({ node, services: [] }, false), /"Services":null\}$/);
   });
 
-  it("prints maps in the order of their names", () => assert.match(writeNodeServices({ node, services: [] }), /"Meta":\{"a":"1","b":"2"\}/));
+  it("encodes maps with sorted keys", () => assert.match(writeNodeServices({ node, services: [] }), /"Meta":\{"a":"1","b":"2"\}/));
 
-  it("shows the old list of a session's checks only where it was given", () => {
+  it("includes a session's legacy Checks list only if it was set", () => {
     const session = {
       id: "s",
       name: "",
@@ -104,28 +104,28 @@ describe("shapes of answers (Consul 1.8.7)", () => {
   });
 });
 
-describe("decodeRegistration (Consul api-docs, catalog: register)", () => {
-  it("takes names of fields in any case", () => {
+describe("decodeRegistration", () => {
+  it("matches field names case-insensitively", () => {
     const { registration } = decodeRegistration(body({ node: "n", ADDRESS: "10.0.0.1" }));
     assert.equal(registration.node.node, "n");
     assert.equal(registration.node.address, "10.0.0.1");
   });
 
-  it("gives a service without weights those of one, and lets half of them stand", () => {
+  it("defaults missing weights to 1 and keeps partially specified ones", () => {
     const weights = (given: unknown) => decodeRegistration(body({ Node: "n", Service: { Service: "w", Weights: given } })).registration.service?.weights;
     assert.deepEqual(weights(undefined), { passing: 1, warning: 1 });
     assert.deepEqual(weights({}), { passing: 1, warning: 1 });
     assert.deepEqual(weights({ Passing: 5 }), { passing: 5, warning: 0 });
   });
 
-  it("lays out a check's definition as Consul prints it, durations as text", () => {
+  it("normalizes a check definition to Consul's format, with durations as strings", () => {
     const given = { TCP: "l:1", Timeout: "2s", Interval: 10_000_000_000, Bogus: 1, TTL: "3s", DeregisterCriticalServiceAfter: "30m" };
     const { registration } = decodeRegistration(body({ Node: "n", Check: { Name: "c", Definition: given } }));
     const printed = writeChecks(registration.checks.map((one) => ({ ...one, createIndex: 1, modifyIndex: 1 })));
     assert.match(printed, /"Definition":\{"Interval":"10s","Timeout":"2s","DeregisterCriticalServiceAfter":"30m0s","TCP":"l:1","TTL":3000000000\}/);
   });
 
-  it("tells a check's type by its definition where it is not said", () => {
+  it("infers a missing check type from the definition", () => {
     const type = (Definition: object) => decodeRegistration(body({ Node: "n", Check: { Name: "c", Definition } })).registration.checks[0]?.type;
     assert.equal(type({ TCP: "x", Interval: "10s" }), "tcp");
     assert.equal(type({ TCP: "x" }), "");
@@ -135,7 +135,7 @@ describe("decodeRegistration (Consul api-docs, catalog: register)", () => {
     assert.equal(type({ ScriptArgs: ["x"] }), "script");
   });
 
-  it("lays out a proxy's settings, old names of fields included", () => {
+  it("normalizes proxy settings, including legacy field names", () => {
     const given = { destination_service_name: "db", Config: { b: 1, a: { d: 1, c: 2 } }, Upstreams: [{ DestinationName: "z", LocalBindPort: 1 }] };
     const service = decodeRegistration(body({ Node: "n", Service: { Service: "p", Proxy: given } })).registration.service;
     assert.equal(
@@ -144,7 +144,7 @@ describe("decodeRegistration (Consul api-docs, catalog: register)", () => {
     );
   });
 
-  const faults: readonly (readonly [unknown, string])[] = [
+  const invalidCases: readonly (readonly [unknown, string])[] = [
     [{ Node: "n", Bogus: 1 }, 'json: unknown field "Bogus"'],
     [{ Node: "n", Service: { Service: "w", SocketPath: "x" } }, 'json: unknown field "SocketPath"'],
     [{ Node: 5 }, "json: cannot unmarshal number into Go struct field RegisterRequest.Node of type string"],
@@ -154,22 +154,22 @@ describe("decodeRegistration (Consul api-docs, catalog: register)", () => {
     [{ Check: { Definition: { Interval: "x" } } }, 'time: invalid duration "x"'],
     [[], "json: cannot unmarshal array into Go value of type structs.RegisterRequest"],
   ];
-  for (const [given, message] of faults) {
-    it(`refuses ${JSON.stringify(given)} in Go's words`, () => assert.throws(() => decodeRegistration(body(given)), { name: "JsonDecodeError", message }));
+  for (const [given, message] of invalidCases) {
+    it(`rejects ${JSON.stringify(given)} with Go's error message`, () => assert.throws(() => decodeRegistration(body(given)), { name: "JsonDecodeError", message }));
   }
 
-  it("takes null for nothing said", () => assert.equal(decodeDeregistration(null).node, ""));
+  it("treats a null body as empty", () => assert.equal(decodeDeregistration(null).node, ""));
 });
 
-describe("decodeTxn (Consul api-docs, transactions)", () => {
-  it("takes apart what reads and what writes", () => {
+describe("decodeTxn", () => {
+  it("distinguishes read-only transactions from writes", () => {
     assert.equal(decodeTxn(body([{ KV: { Verb: "get", Key: "k" } }, { Node: { Verb: "get" } }]), "dc1").writes, false);
     assert.equal(decodeTxn(body([{ KV: { Verb: "nope", Key: "k" } }]), "dc1").writes, false);
     assert.equal(decodeTxn(body([{ KV: { Verb: "set", Key: "k" } }]), "dc1").writes, true);
     assert.equal(decodeTxn(body([{ Check: { Verb: "nope" } }]), "dc1").writes, true);
   });
 
-  it("keeps an unknown verb as an operation that fails in its place", () => {
+  it("decodes an unknown verb as a failing operation at the same position", () => {
     const { ops } = decodeTxn(body([{ KV: { Verb: "SET", Key: "k" } }, { KV: { Verb: "get", Key: "k" } }]), "dc1");
     assert.deepEqual(ops, [
       { kind: "refused", what: 'unknown KV verb "SET"' },
@@ -177,27 +177,27 @@ describe("decodeTxn (Consul api-docs, transactions)", () => {
     ]);
   });
 
-  it("passes over operations of no kind, but counts them", () => {
+  it("skips empty operations but counts them", () => {
     const { ops, given } = decodeTxn(body([{}, { KV: null }]), "dc1");
     assert.deepEqual([ops.length, given], [0, 2]);
   });
 
-  it("reads flags to the last digit and values from base64", () => {
+  it("decodes full-precision flags and base64 values", () => {
     const { ops } = decodeTxn(parseJson('[{"kv":{"verb":"set","key":"k","value":"aGk=","flags":18446744073709551615}}]'), "dc1");
     assert.deepEqual(ops, [{ kind: "kv", op: { verb: "set", key: "k", value: Buffer.from("hi"), flags: 18446744073709551615n } }]);
   });
 
-  const faults: readonly (readonly [string, RegExp])[] = [
+  const invalidCases: readonly (readonly [string, RegExp])[] = [
     ["{}", /^json: cannot unmarshal object into Go value of type api\.TxnOps$/],
     ['[{"KV":{"Verb":"set","Key":"k","Value":"***"}}]', /^illegal base64 data at input byte 0$/],
     ['[{"KV":{"Verb":"set","Key":"k","Flags":-1}}]', /^json: cannot unmarshal number -1 into Go struct field KVTxnOp\.KV\.Flags of type uint64$/],
     ['[{"KV":{"Verb":"set","Key":"k","Flags":18446744073709551616}}]', /number 18446744073709551616 into/],
     ['[{"Session":{}}]', /^json: unknown field "Session"$/],
   ];
-  for (const [text, message] of faults) it(`refuses ${text}`, () => assert.throws(() => decodeTxn(parseJson(text), "dc1"), { message }));
+  for (const [text, message] of invalidCases) it(`rejects ${text}`, () => assert.throws(() => decodeTxn(parseJson(text), "dc1"), { message }));
 });
 
-describe("decodeSessionWish (Consul api-docs, sessions: create)", () => {
+describe("decodeSessionBody", () => {
   const delays: readonly (readonly [unknown, number | undefined])[] = [
     ["0s", 0],
     ["60s", 60_000_000_000],
@@ -209,30 +209,30 @@ describe("decodeSessionWish (Consul api-docs, sessions: create)", () => {
     [null, undefined],
   ];
   for (const [given, nanoseconds] of delays) {
-    it(`takes a LockDelay of ${JSON.stringify(given)} for ${nanoseconds} ns`, () =>
+    it(`decodes a LockDelay of ${JSON.stringify(given)} as ${nanoseconds} ns`, () =>
       assert.equal(decodeSessionBody(body({ LockDelay: given })).lockDelayNs, nanoseconds));
   }
 
-  it("leaves the default in the place of a null within a list of checks", () => {
+  it("keeps the default check for a null first element of the check list", () => {
     assert.deepEqual(decodeSessionBody(body({ NodeChecks: [null, "c"] })).nodeChecks, ["serfHealth", "c"]);
     assert.deepEqual(decodeSessionBody(body({ NodeChecks: null })).nodeChecks, []);
   });
 
-  it("lets unknown fields pass", () => assert.equal(decodeSessionBody(body({ Bogus: 1, name: "x" })).name, "x"));
+  it("ignores unknown fields", () => assert.equal(decodeSessionBody(body({ Bogus: 1, name: "x" })).name, "x"));
 
-  it("refuses a TTL that is a number, and a list", () => {
+  it("rejects a numeric TTL and an array body", () => {
     assert.throws(() => decodeSessionBody(body({ TTL: 30 })), JsonDecodeError);
     assert.throws(() => decodeSessionBody(body([])), JsonDecodeError);
   });
 });
 
-describe("other bodies", () => {
-  it("reads autopilot's durations as text or nanoseconds", () => {
+describe("other request bodies", () => {
+  it("decodes autopilot durations from strings or nanoseconds", () => {
     const config = decodeAutopilotConfig(body({ LastContactThreshold: "300ms", ServerStabilizationTime: 5_000_000_000 }));
     assert.deepEqual([config.lastContactThresholdMs, config.serverStabilizationTimeMs, config.maxTrailingLogs], [300, 5_000, 0]);
   });
 
-  it("refuses unknown fields deep inside a prepared query", () => {
+  it("rejects nested unknown fields in a prepared query", () => {
     assert.throws(() => decodeQuery(body({ Name: "q", Service: { Service: "x", Failover: { Bogus: 1 } } })), { message: 'json: unknown field "Bogus"' });
   });
 });

@@ -1,9 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { anyAddress, nodeAddresses, reachedPort, serviceAddresses } from "../../../src/model/index.ts";
+import { getPreferredAddress, nodeAddresses, getEffectivePort, serviceAddresses } from "../../../src/model/index.ts";
 
-/** What Consul 1.8.7 gave of nodes and services of another datacenter, address `lan` and port 80, by what they were tagged with. */
-const FAR: readonly (readonly [tags: Readonly<Record<string, readonly [address: string, port: number]>>, address: string, port: number])[] = [
+/**
+ * The address and port that Consul 1.8.7 returned for a remote node or service with address `lan`
+ * and port 80, for each set of tagged addresses.
+ */
+const WAN_CASES: readonly (readonly [tags: Readonly<Record<string, readonly [address: string, port: number]>>, address: string, port: number])[] = [
   [{}, "lan", 80],
   [{ lan: ["lan", 80], wan: ["wan", 8080] }, "wan", 8080],
   [{ wan: ["wan", 0] }, "wan", 80],
@@ -16,21 +19,21 @@ const FAR: readonly (readonly [tags: Readonly<Record<string, readonly [address: 
   [{ lan_ipv4: ["lan4", 5], wan_ipv4: ["", 6] }, "lan", 80],
 ];
 
-describe("addresses offered to other datacenters (Consul docs, translate_wan_addrs)", () => {
-  for (const [tags, address, port] of FAR) {
-    it(`are ${JSON.stringify(address)} and port ${port} with ${JSON.stringify(tags)}`, () => {
+describe("WAN address translation (translate_wan_addrs)", () => {
+  for (const [tags, address, port] of WAN_CASES) {
+    it(`returns ${JSON.stringify(address)} and port ${port} for tags ${JSON.stringify(tags)}`, () => {
       const entries = Object.entries(tags);
       const node = { address: "lan", taggedAddresses: Object.fromEntries(entries.map(([tag, [at]]) => [tag, at])) };
       const service = { address: "lan", port: 80, taggedAddresses: Object.fromEntries(entries.map(([tag, [at, on]]) => [tag, { address: at, port: on }])) };
-      assert.equal(anyAddress(nodeAddresses(node, true)), address);
-      assert.equal(anyAddress(serviceAddresses(service, true)), address);
-      assert.equal(reachedPort(service, true), port);
+      assert.equal(getPreferredAddress(nodeAddresses(node, true)), address);
+      assert.equal(getPreferredAddress(serviceAddresses(service, true)), address);
+      assert.equal(getEffectivePort(service, true), port);
       assert.equal(serviceAddresses(service, false).usual, "lan");
-      assert.equal(reachedPort(service, false), 80);
+      assert.equal(getEffectivePort(service, false), 80);
     });
   }
 
-  it("are those of the LAN near by, and the usual one where nothing is tagged", () => {
+  it("uses LAN addresses locally, and the default address if there are no tags", () => {
     const taggedAddresses = { lan_ipv4: "lan4", wan_ipv4: "wan4", wan: "wan" };
     assert.deepEqual(nodeAddresses({ address: "lan", taggedAddresses }, false), { usual: "lan", v4: "lan4", v6: "" });
     assert.deepEqual(nodeAddresses({ address: "lan", taggedAddresses: undefined }, true), { usual: "lan", v4: "", v6: "" });

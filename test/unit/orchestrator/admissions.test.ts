@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { SerialQueue } from "../../../src/lib/util/serial-queue.ts";
-import type { Admission } from "../../../src/model/index.ts";
+import type { NodeAdmissionRequest } from "../../../src/model/index.ts";
 import { Admissions } from "../../../src/orchestrator/admissions.ts";
 import { FakeSwarm } from "./support/fake-swarm.ts";
 
-const joinRequest = (agentId: string, more: Partial<Admission> = {}): Admission => ({
+const joinRequest = (agentId: string, more: Partial<NodeAdmissionRequest> = {}): NodeAdmissionRequest => ({
   ...{ secret: "worker-secret", agentName: agentId, agentId, address: "10.0.0.1", managerAddress: "", availability: "active" },
   ...more,
 });

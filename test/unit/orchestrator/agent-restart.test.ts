@@ -51,7 +51,7 @@ for (const [name, stop] of Object.entries(STOPS)) {
       const tasks = swarm.tasks("web");
       await stop(swarm);
       await swarm.run(2_000);
-      swarm.lead();
+      swarm.electLeader();
       swarm.addService("new", { Mode: { Replicated: { Replicas: 2 } } });
       await swarm.run(1_000);
       assert.equal(getNode(swarm).status.state, "unknown");

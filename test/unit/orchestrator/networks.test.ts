@@ -85,7 +85,7 @@ describe("network allocation", () => {
     addNetwork(swarm, "back");
     swarm.addService("web", { ...attachedTo("front", "back"), Mode: { Replicated: { Replicas: 3 } } });
     await swarm.run(1_000);
-    swarm.lead();
+    swarm.electLeader();
     swarm.addService("api", { ...attachedTo("back"), Mode: { Replicated: { Replicas: 3 } } });
     await swarm.run(1_000);
     assert.equal(swarm.running("web").length + swarm.running("api").length, 6);
@@ -116,7 +116,7 @@ describe("network allocation", () => {
       { nodeId: "n1", address: "10.9.9.2/29" },
       { nodeId: "n1", address: "10.9.9.4/29", names: ["guest"] },
     ]);
-    swarm.lead();
+    swarm.electLeader();
     swarm.addService("web", { ...attachedTo("open"), EndpointSpec: { Mode: "dnsrr" }, Mode: { Replicated: { Replicas: 3 } } });
     await swarm.run(1_000);
     const allocated = swarm.tasks("web").flatMap(({ networks }) => networks.flatMap(({ addresses }) => addresses));

@@ -18,7 +18,7 @@ it("NodeWatch detects a new agent even if its timer fires early", async () => {
   assert.equal(calls, 0);
 
   for (let polls = 0; watch.members.size < 2 && polls < 5; polls++) {
-    clock.turn(clock.now() + (polls === 0 ? MEMBER_PAUSE_MS - 0.5 : 1));
+    clock.advanceTo(clock.now() + (polls === 0 ? MEMBER_PAUSE_MS - 0.5 : 1));
     assert.equal(calls, polls + 1, "notifies again until the members have been listed");
     watch.poll(swarm.view);
   }

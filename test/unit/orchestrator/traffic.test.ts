@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Table } from "../../../src/agent/network/proxy/table.ts";
+import { RoutingTable } from "../../../src/agent/network/proxy/table.ts";
 import type { TrafficChanges } from "../../../src/model/index.ts";
 import { MAX_TRAFFIC_HISTORY } from "../../../src/orchestrator/limits.ts";
 import { TrafficDirectory } from "../../../src/orchestrator/traffic-directory.ts";
@@ -68,7 +68,7 @@ describe("TrafficDirectory", () => {
     await using swarm = await createPublishedSwarm();
     const directory = new TrafficDirectory(swarm.context);
     const poll = (seen: string, partial?: boolean): Promise<TrafficChanges> => directory.changes({ nodeId: "n1", seen, busy: [], partial, waitMs: 0 });
-    const table = new Table();
+    const table = new RoutingTable();
     const inOrder = (services: TrafficChanges["services"]): unknown =>
       services.map((service) => ({ ...service, tasks: service.tasks.toSorted((a, b) => (a.id < b.id ? -1 : 1)) })).toSorted((a, b) => (a.id < b.id ? -1 : 1));
     let seen = "";
@@ -84,7 +84,7 @@ describe("TrafficDirectory", () => {
       step();
       await swarm.run(3_000);
       const changes = await poll(seen, true);
-      table.take(table.completed(changes));
+      table.apply(table.expandChanges(changes));
       seen = changes.seen;
       assert.deepEqual(inOrder(table.services), inOrder((await poll("")).services));
     }

@@ -164,7 +164,7 @@ describe("rolling updates", () => {
     swarm.setImage("web", "web:2");
     for (let leaders = 0; leaders < 20; leaders++) {
       await swarm.run(150);
-      swarm.lead();
+      swarm.electLeader();
     }
     await swarm.run(2_000);
     assert.equal(swarm.images("web").filter((image) => image === "web:2").length, 6);

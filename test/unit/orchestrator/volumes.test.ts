@@ -73,7 +73,7 @@ const DISTURBANCES: Readonly<Record<string, (swarm: ApiSwarm) => Promise<void> |
     scale(swarm, 0);
     await swarm.run(1_000);
     assert.deepEqual(swarm.tasks("db"), []);
-    swarm.lead();
+    swarm.electLeader();
     scale(swarm, 1);
   },
   "scaling up and down": async (swarm) => {
@@ -95,7 +95,7 @@ describe("a slot with a named local volume", () => {
         await using swarm = await startDatabase();
         if (legacy) {
           forgetBindings(swarm);
-          swarm.lead();
+          swarm.electLeader();
         }
         await disturb(swarm);
         await swarm.run(2_000);

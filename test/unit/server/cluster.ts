@@ -1,7 +1,7 @@
 import { openMemory } from "../../../src/cluster/storage/index.ts";
 import type { RuntimeConfig } from "../../../src/daemon/config/index.ts";
 import { type NodeOptions, type OpenedStorage, openDisk, type RunningNode, startNode } from "../../../src/daemon/roles/index.ts";
-import { realPlatform } from "../../../src/lib/platform/index.ts";
+import { createRealPlatform } from "../../../src/lib/platform/index.ts";
 import { asNodeId } from "../../../src/lib/util/ids.ts";
 import { Scope } from "../../../src/lib/util/scope.ts";
 import { until } from "../../support/until.ts";
@@ -216,7 +216,7 @@ export class TestCluster implements AsyncDisposable {
       if (text.includes("[WARN]")) this.warnings.push(`s${number} ${text}`);
       if (debug || text.includes("[ERROR]")) process.stderr.write(`s${number} ${text}`);
     };
-    const platform = realPlatform(this.#scope, { log: { level: debug ? "debug" : "warn", write } });
+    const platform = createRealPlatform(this.#scope, { log: { level: debug ? "debug" : "warn", write } });
     const config = createServerConfig(number, changes);
     const { signals: _signals, ...world } = platform;
     const node = await startNode({

@@ -8,7 +8,7 @@ import { onContactLost } from "../../../src/server/contact-lost.ts";
 import { LEADER_CONTACT_TIMEOUT_MS } from "../../../src/server/limits.ts";
 import { LockHandover } from "../../../src/server/lock-handover.ts";
 import { StateStore } from "../../../src/server/state/index.ts";
-import { HandClock } from "../../support/hand-clock.ts";
+import { ManualClock } from "../../support/hand-clock.ts";
 
 function createFakeRaft() {
   let notify: (view: LeadershipView) => void = () => undefined;
@@ -23,30 +23,30 @@ function createFakeRaft() {
 
 describe("loss of leader contact", () => {
   it("is reported after a long absence of a leader but not during a short election", () => {
-    const clock = new HandClock();
+    const clock = new ManualClock();
     const raft = createFakeRaft();
     let lost = 0;
     using _watch = onContactLost(raft, clock, () => lost++);
 
     raft.leader("");
-    clock.turn(LEADER_CONTACT_TIMEOUT_MS - 1);
+    clock.advanceTo(LEADER_CONTACT_TIMEOUT_MS - 1);
     raft.leader("00000000-0000-4000-8000-000000000001");
-    clock.turn(2 * LEADER_CONTACT_TIMEOUT_MS);
+    clock.advanceTo(2 * LEADER_CONTACT_TIMEOUT_MS);
     assert.equal(lost, 0);
 
     raft.leader("");
-    clock.turn(3 * LEADER_CONTACT_TIMEOUT_MS);
+    clock.advanceTo(3 * LEADER_CONTACT_TIMEOUT_MS);
     assert.equal(lost, 1);
 
     raft.leader("00000000-0000-4000-8000-000000000002");
     raft.leader("");
-    clock.turn(4 * LEADER_CONTACT_TIMEOUT_MS);
+    clock.advanceTo(4 * LEADER_CONTACT_TIMEOUT_MS);
     assert.equal(lost, 2);
   });
 
   it("fails only the waits that depend on leader contact", async () => {
     const state = new StateStore({ pause: async () => undefined });
-    const clock = new HandClock();
+    const clock = new ManualClock();
     const deadlines: Deadlines = { add: () => ({}), cancel: () => undefined } as never;
     const blocking = new BlockingQueries({
       deadlines,

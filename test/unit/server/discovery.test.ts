@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import type { RunningNode } from "../../../src/daemon/roles/index.ts";
 import { asPromise } from "../../../src/lib/util/later.ts";
-import type { Check, InstanceQuery, PreparedQuery, RequestOf, ServiceInstance } from "../../../src/model/index.ts";
+import type { Check, InstanceQuery, PreparedQuery, MethodRequest, ServiceInstance } from "../../../src/model/index.ts";
 import { sampleQuery as query } from "../../support/samples.ts";
 import { READ, TestCluster, WRITE } from "./cluster.ts";
 
@@ -57,7 +57,7 @@ describe("service discovery on a server", () => {
     return { ids: value.instances.map(({ service }) => service.id), total: value.total, next: value.next };
   };
   const create = async (definition: PreparedQuery): Promise<string> => node.backend.call("Query.Create", { query: { ...definition, id: "" }, options: WRITE });
-  const execute = async (idOrName: string, overrides: Partial<RequestOf<"Query.Execute">> = {}) => {
+  const execute = async (idOrName: string, overrides: Partial<MethodRequest<"Query.Execute">> = {}) => {
     const response = await node.backend.call("Query.Execute", { idOrName, connect: false, limit: 0, source: SOURCE, options: READ, ...overrides });
     return response && { ...response, ids: response.found.instances.map(({ service }) => service.id) };
   };

@@ -4,11 +4,11 @@ import { setImmediate } from "node:timers/promises";
 import type { ServerContext } from "../../../src/server/context.ts";
 import { type LeaderTask, LeaderTaskRunner } from "../../../src/server/leader/tasks.ts";
 import { VERSION_NEGOTIATION_MS } from "../../../src/server/limits.ts";
-import { HandClock } from "../../support/hand-clock.ts";
+import { ManualClock } from "../../support/hand-clock.ts";
 
 /** Runs one duty whose cleanup lasts until the test finishes it, and records what the duty does. */
 function createServer() {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const events: string[] = [];
   const cleanups: (() => void)[] = [];
   const status = { role: "follower", term: 0 };
@@ -66,10 +66,10 @@ describe("Duties", () => {
   it("end the version negotiation if an earlier term may be waiting for it", async () => {
     const { clock, events, become } = createServer();
     await become("leader");
-    clock.turn(VERSION_NEGOTIATION_MS);
+    clock.advanceTo(VERSION_NEGOTIATION_MS);
     assert.deepEqual(events, ["start 1"]);
     await become("leader");
-    clock.turn(2 * VERSION_NEGOTIATION_MS);
+    clock.advanceTo(2 * VERSION_NEGOTIATION_MS);
     assert.deepEqual(events, ["start 1", "negotiation ended"]);
   });
 

@@ -2,12 +2,12 @@ import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import type { RunningNode } from "../../../src/daemon/roles/index.ts";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
-import { Later, type Soon } from "../../../src/lib/util/later.ts";
-import type { ReadOptions, ResponseOf } from "../../../src/model/index.ts";
+import { Later, type MaybeAsync } from "../../../src/lib/util/later.ts";
+import type { ReadOptions, MethodResponse } from "../../../src/model/index.ts";
 import { until } from "../../support/until.ts";
 import { READ, TestCluster, WRITE } from "./cluster.ts";
 
-type Found = ResponseOf<"KV.Get">;
+type Found = MethodResponse<"KV.Get">;
 
 describe("synchronous read fast path", () => {
   let cluster: TestCluster;
@@ -26,7 +26,7 @@ describe("synchronous read fast path", () => {
     node.backend.call("KV.Apply", { write: { verb: "set", key: utf8ToByteString(name), value: Buffer.from(value), flags: 0n }, options: WRITE });
   const readKey = (node: RunningNode, name: string, options: Partial<ReadOptions> = {}, onCancel?: (cancel: () => void) => void) =>
     node.backend.call("KV.Get", { key: utf8ToByteString(name), options: { ...READ, ...options } }, onCancel);
-  const expectSync = (found: Soon<Found>): Found => {
+  const expectSync = (found: MaybeAsync<Found>): Found => {
     assert.ok(!(found instanceof Later || found instanceof Promise));
     return found;
   };
@@ -60,12 +60,12 @@ describe("synchronous read fast path", () => {
   });
 
   it("returns a promise when the leader or a quorum must be contacted", async () => {
-    const asked = [
+    const reads = [
       readKey(follower(), "a"),
       readKey(follower(), "a", { consistency: "stale", maxStaleMs: -1 }),
       readKey(cluster.leader, "a", { consistency: "consistent" }),
     ];
-    for (const found of asked) {
+    for (const found of reads) {
       assert.ok(found instanceof Promise);
       assert.equal((await found).value?.value, "1");
     }

@@ -7,14 +7,14 @@ import { asNodeId, asTerm } from "../../../src/lib/util/ids.ts";
 import { CallCancellation } from "../../../src/server/cancel.ts";
 import { Forwarder } from "../../../src/server/forward.ts";
 import { Leadership } from "../../../src/server/leadership.ts";
-import { HandClock } from "../../support/hand-clock.ts";
+import { ManualClock } from "../../support/hand-clock.ts";
 
 const A = { id: asNodeId("a"), address: "a:1" };
 const B = { id: asNodeId("b"), address: "b:1" };
 
 /** A follower whose view of the leader is controlled by the test. */
 class Follower {
-  readonly clock = new HandClock();
+  readonly clock = new ManualClock();
   readonly forwarder: Forwarder;
   #notify: (view: LeadershipView) => void = () => undefined;
 
@@ -42,7 +42,7 @@ class Follower {
   }
 
   async advanceTo(to: number): Promise<void> {
-    this.clock.turn(to);
+    this.clock.advanceTo(to);
     await new Promise((resolve) => setImmediate(resolve));
   }
 }
@@ -51,9 +51,9 @@ class Follower {
 function createCall(reads: boolean, responses: Readonly<Record<string, () => Promise<string>>>) {
   const asked: string[] = [];
   const cancel = new CallCancellation();
-  const send = (who: string, onCancel?: (run: () => void) => void): Promise<string> => {
-    asked.push(who);
-    const response = responses[who];
+  const send = (server: string, onCancel?: (run: () => void) => void): Promise<string> => {
+    asked.push(server);
+    const response = responses[server];
     if (response !== undefined) return response();
     return new Promise((_resolve, reject) => onCancel?.(() => reject(new KvorumError("unavailable", "Call cancelled"))));
   };
@@ -85,7 +85,7 @@ describe("Forwarder", () => {
   });
 
   it("proceeds as soon as a local or remote leader is elected", async () => {
-    for (const [role, leader, who] of [
+    for (const [role, leader, server] of [
       ["leader", A, "here"],
       ["follower", B, "b"],
     ] as const) {
@@ -97,7 +97,7 @@ describe("Forwarder", () => {
       follower.setLeader(leader, role);
 
       assert.equal(await response, "done");
-      assert.deepEqual(asked, [who]);
+      assert.deepEqual(asked, [server]);
     }
   });
 

@@ -2,11 +2,11 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { utf8ToByteString } from "../../../src/lib/util/byte-string.ts";
 import { createAuthorizer, parseRules } from "../../../src/model/acl/index.ts";
-import type { Happening } from "../../../src/model/index.ts";
+import type { JournalPayload } from "../../../src/model/index.ts";
 import { canReadJournalEvent } from "../../../src/server/journal.ts";
 
 const check = { kind: "check", check: "c", name: "c", status: "critical", before: "", output: "" } as const;
-const keyWriteEvent = (key: string): Happening => ({
+const keyWriteEvent = (key: string): JournalPayload => ({
   kind: "key",
   key: utf8ToByteString(key),
   change: "set",
@@ -20,7 +20,7 @@ describe("journal ACL filtering", () => {
     [parseRules('key_prefix "a/" { policy = "read" } node "n1" { policy = "read" } service "web" { policy = "read" }')],
     "deny",
   );
-  const events: readonly (readonly [Happening, boolean])[] = [
+  const events: readonly (readonly [JournalPayload, boolean])[] = [
     [keyWriteEvent("a/b"), true],
     [keyWriteEvent("b"), false],
     [{ kind: "member", node: "n1", change: "failed" }, true],

@@ -5,7 +5,7 @@ import { EMPTY_BYTES } from "../../../src/lib/util/byte-string.ts";
 import type { KvEntry } from "../../../src/model/index.ts";
 import { LOCK_HOLD_BACK_MS, LOCK_TURN_MS } from "../../../src/server/limits.ts";
 import { LockHandover, type LockWait } from "../../../src/server/lock-handover.ts";
-import { HandClock } from "../../support/hand-clock.ts";
+import { ManualClock } from "../../support/hand-clock.ts";
 
 const entry = (session: string, lockIndex: number): KvEntry => ({
   key: EMPTY_BYTES,
@@ -18,16 +18,16 @@ const entry = (session: string, lockIndex: number): KvEntry => ({
 });
 
 function createHandover(waiting: number): {
-  readonly clock: HandClock;
+  readonly clock: ManualClock;
   readonly turns: LockHandover;
   readonly told: number[];
   look(value: unknown): readonly boolean[];
 } {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const turns = new LockHandover({ clock, deadlines: new Deadlines(clock) });
   const waits = Array.from({ length: waiting }, () => turns.begin(entry("a", 1)) as LockWait);
   const told: number[] = [];
-  clock.turn(1);
+  clock.advanceTo(1);
   return { clock, turns, told, look: (value) => waits.map((wait, at) => turns.deferNotification(wait, value, () => told.push(at))) };
 }
 
@@ -35,21 +35,21 @@ describe("LockHandover", () => {
   it("notifies the longest waiter first and the others after a delay", () => {
     const { clock, told, look } = createHandover(3);
     assert.deepEqual(look(entry("", 1)), [false, true, true]);
-    clock.turn(LOCK_TURN_MS);
+    clock.advanceTo(LOCK_TURN_MS);
     assert.deepEqual(told, []);
-    clock.turn(1 + LOCK_TURN_MS);
+    clock.advanceTo(1 + LOCK_TURN_MS);
     assert.deepEqual(told, [1, 2]);
   });
 
   it("bounds the notification delay when the lock keeps changing hands", () => {
     const { clock, told, look } = createHandover(1);
     for (let at = 0; at * 10 < LOCK_HOLD_BACK_MS; at++) {
-      clock.turn(1 + at * 10);
+      clock.advanceTo(1 + at * 10);
       assert.deepEqual(look(entry("b", 2 + at)), [true]);
     }
-    clock.turn(LOCK_HOLD_BACK_MS);
+    clock.advanceTo(LOCK_HOLD_BACK_MS);
     assert.deepEqual(told, []);
-    clock.turn(1 + LOCK_HOLD_BACK_MS);
+    clock.advanceTo(1 + LOCK_HOLD_BACK_MS);
     assert.deepEqual(told, [0]);
     assert.deepEqual(look(entry("c", 99)), [false]);
   });
@@ -74,7 +74,7 @@ describe("LockHandover", () => {
       await Promise.resolve();
       assert.equal(resumed, false);
       if (tries) assert.equal(turns.waitForTurn("b", free), undefined);
-      else clock.turn(1 + LOCK_TURN_MS);
+      else clock.advanceTo(1 + LOCK_TURN_MS);
       await waited;
     }
   });

@@ -4,7 +4,7 @@ import { asNodeId } from "../../../src/lib/util/ids.ts";
 import type { Member, MemberSource } from "../../../src/server/interfaces.ts";
 import { PRESUMED_LOST_ACCUSERS, PRESUMED_LOST_MS } from "../../../src/server/limits.ts";
 import { LostMemberDetector } from "../../../src/server/presumed-lost.ts";
-import { HandClock } from "../../support/hand-clock.ts";
+import { ManualClock } from "../../support/hand-clock.ts";
 
 const createMember = (name: string, status: Member["status"]): Member => ({
   ...{ id: asNodeId(`id of ${name}`), name, status, address: "10.0.0.1:8301", server: false, voter: false },
@@ -13,7 +13,7 @@ const createMember = (name: string, status: Member["status"]): Member => ({
 
 /** Creates a gossip pool whose suspicions the test controls. */
 function setUp() {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const suspected = new Map<string, { readonly since: number; readonly accusers: number }>();
   let notifySuspicion: () => void = () => undefined;
   const none = { [Symbol.dispose]: () => undefined };
@@ -42,19 +42,19 @@ describe("LostMemberDetector", () => {
     let changes = 0;
     using _listening = lost.onChange(() => changes++);
     const statuses = (): readonly string[] => lost.markLost(members).map(({ status }) => status);
-    clock.turn(60_000);
+    clock.advanceTo(60_000);
     accuse("a", PRESUMED_LOST_ACCUSERS);
     accuse("b", PRESUMED_LOST_ACCUSERS - 1);
     accuse("c", PRESUMED_LOST_ACCUSERS);
 
-    clock.turn(60_000 + PRESUMED_LOST_MS - 1);
+    clock.advanceTo(60_000 + PRESUMED_LOST_MS - 1);
     assert.deepEqual([statuses(), changes], [["alive", "alive", "left"], 0]);
 
-    clock.turn(61_000 + PRESUMED_LOST_MS);
+    clock.advanceTo(61_000 + PRESUMED_LOST_MS);
     assert.deepEqual([statuses(), changes], [["failed", "alive", "left"], 1]);
 
     refute("a");
-    clock.turn(62_000 + PRESUMED_LOST_MS);
+    clock.advanceTo(62_000 + PRESUMED_LOST_MS);
     assert.deepEqual([statuses(), changes], [["alive", "alive", "left"], 2]);
   });
 
@@ -62,13 +62,13 @@ describe("LostMemberDetector", () => {
     const { clock, accuse, refute, lost } = setUp();
     let changes = 0;
     using _listening = lost.onChange(() => changes++);
-    clock.turn(1);
+    clock.advanceTo(1);
     accuse("a", PRESUMED_LOST_ACCUSERS);
-    clock.turn(1 + PRESUMED_LOST_MS);
+    clock.advanceTo(1 + PRESUMED_LOST_MS);
     assert.deepEqual([lost.markLost(members)[0]?.status, changes], ["failed", 0]);
 
     refute("a");
-    clock.turn(1_001 + PRESUMED_LOST_MS);
+    clock.advanceTo(1_001 + PRESUMED_LOST_MS);
     assert.equal(changes, 1);
   });
 });

@@ -6,7 +6,7 @@ import { Scope } from "../../../src/lib/util/scope.ts";
 import type { ServerContext } from "../../../src/server/context.ts";
 import type { Member } from "../../../src/server/interfaces.ts";
 import { MemberReconciler } from "../../../src/server/leader/reconcile-members.ts";
-import { HandClock } from "../../support/hand-clock.ts";
+import { ManualClock } from "../../support/hand-clock.ts";
 import { until } from "../../support/until.ts";
 import { node, StoreHarness } from "./state/harness.ts";
 
@@ -29,7 +29,7 @@ async function reconcile(bench: StoreHarness, id: Member["id"], hasAgent = true)
   const warnings: unknown[] = [];
   const context = {
     settings: { datacenter: "dc1", nodeName: "s1" },
-    platform: { clock: new HandClock() },
+    platform: { clock: new ManualClock() },
     logger: { info: noop, warn: (...words: unknown[]) => warnings.push(words) },
     meters: { reconcile: { observe: noop }, reconcileMember: { observe: noop } },
     state: bench.store,

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { diffLines } from "../../../src/ui/diff.ts";
-import { type Check, meets, reasonOf, sickFirst, textOfValue, worstOf } from "../../../src/ui/rules.ts";
+import { type Check, matchesFilter, getFailureReason, sortUnhealthyFirst, decodeTextValue, getWorstStatus } from "../../../src/ui/rules.ts";
 
 const check = (Status: string, Output = "", Name = "http"): Check => ({
   Node: "n",
@@ -14,15 +14,15 @@ const check = (Status: string, Output = "", Name = "http"): Check => ({
   ServiceName: "",
 });
 
-describe("what the pages compute", () => {
-  it("puts what is not well first and tells why, by the first line of the worst check", () => {
-    assert.equal(worstOf([check("passing"), check("warning")]), "warning");
-    assert.equal(worstOf([]), "none");
-    assert.equal(reasonOf([check("passing"), check("critical", "refused\nmore", "port 80")]), "port 80: refused");
-    assert.equal(reasonOf([check("passing", "200 OK")]), "");
-    const sorted = sickFirst(
+describe("UI helpers", () => {
+  it("sorts unhealthy items first and reports the first output line of the worst check", () => {
+    assert.equal(getWorstStatus([check("passing"), check("warning")]), "warning");
+    assert.equal(getWorstStatus([]), "none");
+    assert.equal(getFailureReason([check("passing"), check("critical", "refused\nmore", "port 80")]), "port 80: refused");
+    assert.equal(getFailureReason([check("passing", "200 OK")]), "");
+    const sorted = sortUnhealthyFirst(
       [check("passing", "", "b"), check("critical", "", "z"), check("passing", "", "a")],
-      (one) => worstOf([one]),
+      (one) => getWorstStatus([one]),
       ({ Name }) => Name,
     );
     assert.deepEqual(
@@ -31,18 +31,18 @@ describe("what the pages compute", () => {
     );
   });
 
-  it("takes for text only what survives being edited", () => {
-    assert.equal(textOfValue(Buffer.from("Grüße 网").toString("base64")), "Grüße 网");
-    assert.equal(textOfValue(Buffer.from("\ufeffa").toString("base64")), "\ufeffa");
-    assert.equal(textOfValue("/w=="), undefined);
-    assert.equal(textOfValue(null), "");
+  it("decodes a value as text only if it is valid UTF-8", () => {
+    assert.equal(decodeTextValue(Buffer.from("Grüße 网").toString("base64")), "Grüße 网");
+    assert.equal(decodeTextValue(Buffer.from("\ufeffa").toString("base64")), "\ufeffa");
+    assert.equal(decodeTextValue("/w=="), undefined);
+    assert.equal(decodeTextValue(null), "");
   });
 
-  it("filters by all words, in any letter case", () => {
-    assert.deepEqual([meets("WEB eu", ["web-1", "EU"]), meets("web us", ["web-1", "eu"]), meets("", [])], [true, false, true]);
+  it("matches all words of a filter, ignoring case", () => {
+    assert.deepEqual([matchesFilter("WEB eu", ["web-1", "EU"]), matchesFilter("web us", ["web-1", "eu"]), matchesFilter("", [])], [true, false, true]);
   });
 
-  it("tells which lines of a value are new, gone or the same", () => {
+  it("marks lines as added, removed or unchanged", () => {
     const shown = (before: string, after: string): string =>
       diffLines(before, after)
         .map(({ kind, text }) => ({ same: " ", added: "+", removed: "-" })[kind] + text)

@@ -1,7 +1,7 @@
 import { type EngineAddress, parseDockerHost, stripFrameHeaders } from "../../../lib/docker-client/index.ts";
-import type { KeptOutput, WebAnswer, WebClient, WebRequest } from "../../../lib/platform/index.ts";
+import type { OutputTail, WebResponse, WebClient, WebRequest } from "../../../lib/platform/index.ts";
 import { formatDurationMs } from "../../../lib/util/duration.ts";
-import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject, writeJson } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import { DOCKER_STREAM_MAX_BYTES, SCRIPT_CHECK_TIMEOUT_MS } from "../limits.ts";
@@ -67,17 +67,17 @@ class ExecClient {
     this.#limits = limits;
   }
 
-  async request(what: string, method: string, path: string, body?: JsonObject): Promise<KeptOutput> {
+  async request(what: string, method: string, path: string, body?: JsonObject): Promise<OutputTail> {
     try {
       const response = await this.#send(method, path, body);
       if (response.status >= 200 && response.status < 300) return response.body;
       throw new KvorumError("unavailable", `status code ${response.status} ${response.body.kept.toString("utf8").trim()}`);
     } catch (error) {
-      throw new KvorumError("unavailable", `${what}: ${messageOf(error)}`, { cause: error });
+      throw new KvorumError("unavailable", `${what}: ${getErrorMessage(error)}`, { cause: error });
     }
   }
 
-  #send(method: string, path: string, body?: JsonObject): Promise<WebAnswer> {
+  #send(method: string, path: string, body?: JsonObject): Promise<WebResponse> {
     const sent = body === undefined ? undefined : Buffer.from(writeJson(body));
     return this.#web.ask({
       method,
@@ -114,6 +114,6 @@ class ExecClient {
   }
 }
 
-function tail(bytes: Buffer, limit: number): KeptOutput {
+function tail(bytes: Buffer, limit: number): OutputTail {
   return { kept: bytes.subarray(Math.max(0, bytes.length - limit)), totalBytes: bytes.length };
 }

@@ -1,4 +1,4 @@
-import type { KeptOutput } from "../../../lib/platform/index.ts";
+import type { OutputTail } from "../../../lib/platform/index.ts";
 
 /** Truncates TTL check output to `maxBytes` and appends a truncation notice in Consul's format. */
 export function truncateCheckOutput(text: string, maxBytes: number): string {
@@ -26,7 +26,7 @@ function isContinuation(byte: number): boolean {
 }
 
 /** Formats the retained tail of a command's output in Consul's format. */
-export function formatCommandOutput({ kept, totalBytes }: KeptOutput): string {
+export function formatCommandOutput({ kept, totalBytes }: OutputTail): string {
   const text = kept.toString("utf8");
   return totalBytes > kept.length ? `Captured ${kept.length} of ${totalBytes} bytes\n...\n${text}` : text;
 }

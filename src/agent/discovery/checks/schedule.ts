@@ -1,6 +1,6 @@
-import { Recurring } from "../../../lib/platform/index.ts";
-import { passBugs } from "../../../lib/util/assert.ts";
-import { messageOf } from "../../../lib/util/errors.ts";
+import { RecurringTask } from "../../../lib/platform/index.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { Slots } from "../../../lib/util/slots.ts";
 import { CHECK_INTERVAL_MIN_MS } from "../limits.ts";
 import { Thresholds } from "./thresholds.ts";
@@ -34,11 +34,11 @@ export function schedulePeriodicCheck(job: CheckJob, dependencies: CheckDependen
     if (thresholds.shouldReport(result)) job.report(result);
     else dependencies.logger.debug("Check has not reached its threshold yet", { check: job.id, found: result.status });
   };
-  const runs = new Recurring({
+  const runs = new RecurringTask({
     clock: dependencies.clock,
     run: runOnce,
     pauseMs: () => intervalMs,
-    failed: (error) => dependencies.logger.error("Check failed to run", { check: job.id, error: messageOf(error) }),
+    failed: (error) => dependencies.logger.error("Check failed to run", { check: job.id, error: getErrorMessage(error) }),
   });
   runs.next(dependencies.random.int(Math.max(1, Math.trunc(intervalMs))));
   return {
@@ -54,7 +54,7 @@ async function runAndCatch(run: CheckRun, signal: AbortSignal): Promise<CheckRes
   try {
     return await run(signal);
   } catch (error) {
-    passBugs(error);
-    return { status: "critical", output: messageOf(error) };
+    crashOnBug(error);
+    return { status: "critical", output: getErrorMessage(error) };
   }
 }

@@ -1,4 +1,4 @@
-import { dialFault, formatAddress, goAddress } from "../../../lib/platform/index.ts";
+import { describeDialError, formatAddress, parseGoAddress } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { NETWORK_CHECK_TIMEOUT_MS } from "../limits.ts";
 import { schedulePeriodicCheck } from "./schedule.ts";
@@ -11,7 +11,7 @@ export function startTcpCheck(job: CheckJob, dependencies: CheckDependencies): C
 
 async function connect({ definition }: CheckJob, { network }: CheckDependencies, signal: AbortSignal): Promise<CheckResult> {
   const { tcp } = definition;
-  const address = goAddress(tcp);
+  const address = parseGoAddress(tcp);
   if (typeof address === "string") throw new KvorumError("unavailable", address);
   const timeoutMs = definition.timeoutMs > 0 ? definition.timeoutMs : NETWORK_CHECK_TIMEOUT_MS;
   try {
@@ -23,7 +23,7 @@ async function connect({ definition }: CheckJob, { network }: CheckDependencies,
     );
     connection.destroy();
   } catch (error) {
-    throw new KvorumError("unavailable", dialFault(error, tcp), { cause: error });
+    throw new KvorumError("unavailable", describeDialError(error, tcp), { cause: error });
   }
   return { status: "passing", output: `TCP connect ${tcp}: Success` };
 }

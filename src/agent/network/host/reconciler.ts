@@ -1,6 +1,6 @@
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
-import { passBugs } from "../../../lib/util/assert.ts";
-import { messageOf } from "../../../lib/util/errors.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { RECONCILE_INTERVAL_MS } from "./limits.ts";
 
 export interface Pass {
@@ -73,8 +73,8 @@ export class Reconciler implements AsyncDisposable {
       else if (changed && !requested) logger.warn(`Repaired ${subject}: the kernel's state differed from the desired state`);
       this.#failure = undefined;
     } catch (error) {
-      passBugs(error);
-      const failure = messageOf(error);
+      crashOnBug(error);
+      const failure = getErrorMessage(error);
       if (failure !== this.#failure) logger.warn(`Failed to reconcile ${subject}; retrying`, { error: failure });
       this.#failure = failure;
       this.#verifyNext = true;

@@ -1,4 +1,4 @@
-import { ipBytes, ipNumber, ipOfNumber } from "../../../lib/util/ip.ts";
+import { parseIpBytes, ipToBigInt, formatIpNumber } from "../../../lib/util/ip.ts";
 
 /** Rules by chain name, each as `iptables-save` prints it after `-A CHAIN`. */
 export type Chains = ReadonlyMap<string, readonly string[]>;
@@ -26,12 +26,12 @@ export const NO_RULES: RuleSet = { chains: {}, hooks: [] };
 /** Formats an address or a CIDR block as `iptables-save` does. Returns `undefined` if invalid. */
 export function canonicalCidr(text: string): string | undefined {
   const [, address = "", length] = /^([^/]+)(?:\/(\d+))?$/.exec(text) ?? [];
-  const bytes = ipBytes(address);
+  const bytes = parseIpBytes(address);
   if (bytes === undefined) return undefined;
   const bits = length === undefined ? bytes.length * 8 : Number(length);
   const hostBits = BigInt(bytes.length * 8 - bits);
   if (hostBits < 0n) return undefined;
-  return `${ipOfNumber((ipNumber(bytes) >> hostBits) << hostBits, bytes.length === 4 ? 4 : 6)}/${bits}`;
+  return `${formatIpNumber((ipToBigInt(bytes) >> hostBits) << hostBits, bytes.length === 4 ? 4 : 6)}/${bits}`;
 }
 
 /** Parses the output of `iptables-save`. */

@@ -1,6 +1,6 @@
 import type { EngineNetwork } from "./engine-network.ts";
 import type { Link } from "./kernel.ts";
-import { bridgeOf, vxlanOf } from "./names.ts";
+import { getBridgeName, getVxlanName } from "./names.ts";
 
 /** The desired devices of one network. */
 export interface DesiredDevices {
@@ -19,14 +19,14 @@ export interface DesiredDevices {
  */
 export function planDevices({ network, mac, ports, services }: DesiredDevices, links: ReadonlyMap<string, Link>): readonly string[] {
   const { vxlanId, mtu, gateways } = network;
-  const name = bridgeOf(vxlanId);
+  const name = getBridgeName(vxlanId);
   const bridge = links.get(name);
   const lines: string[] = [];
   // Without an explicit address, a bridge takes the lowest one of its ports whenever they change.
   if (bridge === undefined) lines.push(`link add ${name} address ${mac} mtu ${mtu} type bridge`);
   else if (bridge.mac !== mac) lines.push(`link set ${name} address ${mac}`);
 
-  for (const member of [vxlanOf(vxlanId), ...ports]) {
+  for (const member of [getVxlanName(vxlanId), ...ports]) {
     const link = links.get(member);
     if (link?.master !== name || link.mtu !== mtu || !link.up) lines.push(`link set ${member} mtu ${mtu} master ${name} up`);
     if (ports.has(member) && (link?.alias !== name || !link.hairpin)) lines.push(...configurePort(member, name));

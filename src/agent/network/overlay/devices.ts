@@ -5,8 +5,8 @@ import { configurePort, planDevices, serviceAddresses } from "./device-plan.ts";
 import type { EngineNetwork } from "./engine-network.ts";
 import type { Kernel, Link } from "./kernel.ts";
 import { JOIN_GRACE_MS, MAX_WAITING_CHANGES } from "./limits.ts";
-import { bridgeMacOf, bridgeOf, insideOf, isPort, NAMESPACE, peerOf, portOf, TUNNEL_NAMESPACE, vxlanIdOf, vxlanOf } from "./names.ts";
-import { changes, type Reach } from "./reach.ts";
+import { deriveBridgeMacAddress, getBridgeName, getContainerVethName, isBridgePort, OVERLAY_NAMESPACE, getVethPeerName, getBridgePortName, TUNNEL_NAMESPACE, parseVxlanId, getVxlanName } from "./names.ts";
+import { planForwardingChanges, type ForwardingTable } from "./forwarding-table.ts";
 
 export interface DevicesOptions {
   readonly kernel: Kernel;
@@ -22,12 +22,12 @@ interface LocalNetwork {
   /** `undefined` until the network of adopted devices is known. They are not changed until then. */
   network: EngineNetwork | undefined;
   readonly mac: string;
-  reach: Reach;
+  forwarding: ForwardingTable;
   ports: Set<string>;
   services: ReadonlySet<string>;
 }
 
-const NO_REACH: Reach = new Map();
+const EMPTY_FORWARDING_TABLE: ForwardingTable = new Map();
 
 /**
  * Manages a bridge and a VXLAN device for each network with containers on this node, and a veth
@@ -64,39 +64,42 @@ export class Devices {
    * Creates a container's veth pair, and the network's devices if it is the first container.
    * Returns the name of the end that the engine moves into the container.
    */
-  attach(network: EngineNetwork, endpointId: string, reach: Reach | undefined): Promise<string> {
+  attach(network: EngineNetwork, endpointId: string, forwarding: ForwardingTable | undefined): Promise<string> {
     return this.#queue.run(async () => {
       try {
-        await this.#attach(network, endpointId, reach);
+        await this.#attach(network, endpointId, forwarding);
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
         // The kernel may have changed since the last pass. Repair it and try once more.
         await this.#reconcile();
-        await this.#attach(network, endpointId, reach);
+        await this.#attach(network, endpointId, forwarding);
       }
-      return insideOf(endpointId);
+      return getContainerVethName(endpointId);
     });
   }
 
   /** Deletes a container's veth pair, and the network's devices after the last container. */
   detach(endpointId: string): Promise<void> {
     return this.#queue.run(async () => {
-      const port = portOf(endpointId);
+      const port = getBridgePortName(endpointId);
       this.#joining.delete(port);
       for (const [vxlanId, { ports }] of this.#networks) {
         if (!ports.delete(port)) continue;
-        const unused = ports.size === 0 ? [port, vxlanOf(vxlanId), bridgeOf(vxlanId)] : [port];
+        const unused = ports.size === 0 ? [port, getVxlanName(vxlanId), getBridgeName(vxlanId)] : [port];
         if (ports.size === 0) this.#networks.delete(vxlanId);
         await this.#delete(unused);
       }
     });
   }
 
-  /** Sets the remote containers of a network. Does nothing if it has no container on this node. */
-  setReach(vxlanId: number, reach: Reach): Promise<void> {
+  /**
+   * Sets the forwarding entries for a network's remote containers. Does nothing if the network has
+   * no container on this node.
+   */
+  setForwardingTable(vxlanId: number, forwarding: ForwardingTable): Promise<void> {
     return this.#queue.run(async () => {
       const local = this.#networks.get(vxlanId);
-      if (local !== undefined) await this.#setReach(vxlanId, local, reach);
+      if (local !== undefined) await this.#setForwardingTable(vxlanId, local, forwarding);
     });
   }
 
@@ -105,35 +108,35 @@ export class Devices {
     return this.#queue.run(async () => {
       const local = this.#networks.get(vxlanId);
       if (local === undefined) return;
-      const device = `dev ${bridgeOf(vxlanId)}`;
+      const device = `dev ${getBridgeName(vxlanId)}`;
       const gone = [...local.services].filter((address) => !services.has(address));
       const added = [...services].filter((address) => !local.services.has(address));
       local.services = services;
-      await this.#kernel.changeAll("ip", [...gone.map((one) => `addr del ${one}/32 ${device}`), ...added.map((one) => `addr replace ${one}/32 ${device}`)]);
+      await this.#kernel.runBatchIgnoringErrors("ip", [...gone.map((one) => `addr del ${one}/32 ${device}`), ...added.map((one) => `addr replace ${one}/32 ${device}`)]);
     });
   }
 
-  async #attach(network: EngineNetwork, endpointId: string, reach: Reach | undefined): Promise<void> {
+  async #attach(network: EngineNetwork, endpointId: string, forwarding: ForwardingTable | undefined): Promise<void> {
     const { vxlanId, mtu } = network;
     const existing = this.#networks.get(vxlanId);
-    const local: LocalNetwork = existing ?? { network, mac: bridgeMacOf(vxlanId), reach: NO_REACH, ports: new Set(), services: new Set() };
+    const local: LocalNetwork = existing ?? { network, mac: deriveBridgeMacAddress(vxlanId), forwarding: EMPTY_FORWARDING_TABLE, ports: new Set(), services: new Set() };
     if (existing === undefined) await this.#converge({ ...local, network }, new Map());
     local.network = network;
-    if (reach !== undefined) await this.#setReach(vxlanId, local, reach);
-    const port = portOf(endpointId);
-    const bridge = bridgeOf(vxlanId);
-    const peer = `peer name ${insideOf(endpointId)} mtu ${mtu} netns ${this.#options.processId}`;
-    await this.#kernel.change("ip", [`link add ${port} mtu ${mtu} master ${bridge} type veth ${peer}`, ...configurePort(port, bridge)]);
+    if (forwarding !== undefined) await this.#setForwardingTable(vxlanId, local, forwarding);
+    const port = getBridgePortName(endpointId);
+    const bridge = getBridgeName(vxlanId);
+    const peer = `peer name ${getContainerVethName(endpointId)} mtu ${mtu} netns ${this.#options.processId}`;
+    await this.#kernel.runBatch("ip", [`link add ${port} mtu ${mtu} master ${bridge} type veth ${peer}`, ...configurePort(port, bridge)]);
     local.ports.add(port);
     this.#joining.set(port, this.#options.clock.now());
     this.#networks.set(vxlanId, local);
   }
 
   async #reconcile(): Promise<boolean> {
-    let all = await this.#kernel.links(NAMESPACE);
+    let all = await this.#kernel.links(OVERLAY_NAMESPACE);
     if (all.length === 0) {
-      await this.#kernel.makeNamespace(NAMESPACE);
-      all = await this.#kernel.links(NAMESPACE);
+      await this.#kernel.ensureNamespace(OVERLAY_NAMESPACE);
+      all = await this.#kernel.links(OVERLAY_NAMESPACE);
     }
     const links = new Map(all.map((link) => [link.name, link]));
     const ports = await this.#portsInUse(all);
@@ -142,18 +145,18 @@ export class Devices {
     for (const name of unused) links.delete(name);
     for (const vxlanId of this.#networks.keys()) if (!ports.has(vxlanId)) this.#networks.delete(vxlanId);
 
-    const entries = ports.size === 0 ? new Map<string, Reach>() : await this.#kernel.reach();
+    const entries = ports.size === 0 ? new Map<string, ForwardingTable>() : await this.#kernel.reach();
     let changed = unused.length > 0;
     const errors: unknown[] = [];
     for (const [vxlanId, inUse] of ports) {
       // One network that cannot be repaired must not hold up the others.
       try {
-        const reach = entries.get(vxlanOf(vxlanId)) ?? NO_REACH;
-        const local = this.#networks.get(vxlanId) ?? (await this.#adopt(vxlanId, links.get(bridgeOf(vxlanId)), reach));
+        const forwarding = entries.get(getVxlanName(vxlanId)) ?? EMPTY_FORWARDING_TABLE;
+        const local = this.#networks.get(vxlanId) ?? (await this.#adopt(vxlanId, links.get(getBridgeName(vxlanId)), forwarding));
         local.ports = inUse;
         local.network ??= this.#options.findNetwork(vxlanId);
         if (local.network !== undefined && (await this.#converge({ ...local, network: local.network }, links))) changed = true;
-        if (await this.#writeReach(vxlanId, reach, local.reach)) changed = true;
+        if (await this.#writeForwardingTable(vxlanId, forwarding, local.forwarding)) changed = true;
       } catch (error) {
         errors.push(error);
       }
@@ -166,26 +169,26 @@ export class Devices {
   async #portsInUse(links: readonly Link[]): Promise<ReadonlyMap<number, Set<string>>> {
     const now = this.#options.clock.now();
     for (const [port, createdAt] of this.#joining) if (now - createdAt > JOIN_GRACE_MS) this.#joining.delete(port);
-    const ports = links.filter(({ name }) => isPort(name));
+    const ports = links.filter(({ name }) => isBridgePort(name));
     // The engine moves a container's end back to the host when the container stops.
     const onHost = ports.length === 0 ? new Set<string>() : await this.#kernel.hostVeths();
     const inUse = new Map<number, Set<string>>();
     for (const { name, alias, master } of ports) {
-      const vxlanId = vxlanIdOf(alias) ?? vxlanIdOf(master);
-      if (vxlanId === undefined || (onHost.has(peerOf(name)) && !this.#joining.has(name))) continue;
+      const vxlanId = parseVxlanId(alias) ?? parseVxlanId(master);
+      if (vxlanId === undefined || (onHost.has(getVethPeerName(name)) && !this.#joining.has(name))) continue;
       inUse.set(vxlanId, (inUse.get(vxlanId) ?? new Set<string>()).add(name));
     }
     return inUse;
   }
 
   /** Takes the kernel's state as the desired state, until the cluster provides a newer one. */
-  async #adopt(vxlanId: number, bridge: Link | undefined, reach: Reach): Promise<LocalNetwork> {
+  async #adopt(vxlanId: number, bridge: Link | undefined, forwarding: ForwardingTable): Promise<LocalNetwork> {
     // Older versions left the address unset. Fix it at its current value, which containers cache.
-    if (bridge !== undefined) await this.#kernel.change("ip", [`link set ${bridge.name} address ${bridge.mac}`]);
+    if (bridge !== undefined) await this.#kernel.runBatch("ip", [`link set ${bridge.name} address ${bridge.mac}`]);
     const local: LocalNetwork = {
       network: undefined,
-      mac: bridge?.mac ?? bridgeMacOf(vxlanId),
-      reach: new Map([...reach].filter(([, { node }]) => node !== "")),
+      mac: bridge?.mac ?? deriveBridgeMacAddress(vxlanId),
+      forwarding: new Map([...forwarding].filter(([, { node }]) => node !== "")),
       ports: new Set(),
       services: new Set(serviceAddresses(bridge)),
     };
@@ -194,42 +197,42 @@ export class Devices {
   }
 
   async #converge(desired: LocalNetwork & { readonly network: EngineNetwork }, links: ReadonlyMap<string, Link>): Promise<boolean> {
-    if (!links.has(vxlanOf(desired.network.vxlanId))) await this.#createVxlan(desired.network);
+    if (!links.has(getVxlanName(desired.network.vxlanId))) await this.#createVxlan(desired.network);
     const lines = planDevices(desired, links);
-    await this.#kernel.change("ip", lines);
+    await this.#kernel.runBatch("ip", lines);
     return lines.length > 0;
   }
 
   async #createVxlan({ vxlanId, port, local, encrypted }: EngineNetwork): Promise<void> {
     // A VXLAN device sends its packets through the namespace in which it was created.
-    if (encrypted) await this.#kernel.makeNamespace(TUNNEL_NAMESPACE);
+    if (encrypted) await this.#kernel.ensureNamespace(TUNNEL_NAMESPACE);
     const from = encrypted ? ["-n", TUNNEL_NAMESPACE] : [];
     const options = ["id", String(vxlanId), "dstport", String(port), ...(local === "" ? [] : ["local", local]), "nolearning", "proxy"];
-    await this.#kernel.run("ip", ...from, "link", "add", vxlanOf(vxlanId), "netns", NAMESPACE, "type", "vxlan", ...options);
+    await this.#kernel.run("ip", ...from, "link", "add", getVxlanName(vxlanId), "netns", OVERLAY_NAMESPACE, "type", "vxlan", ...options);
   }
 
-  async #setReach(vxlanId: number, local: LocalNetwork, reach: Reach): Promise<void> {
-    const before = local.reach;
-    local.reach = reach;
-    await this.#writeReach(vxlanId, before, reach);
+  async #setForwardingTable(vxlanId: number, local: LocalNetwork, forwarding: ForwardingTable): Promise<void> {
+    const before = local.forwarding;
+    local.forwarding = forwarding;
+    await this.#writeForwardingTable(vxlanId, before, forwarding);
   }
 
-  async #writeReach(vxlanId: number, before: Reach, after: Reach): Promise<boolean> {
-    const { bridge, ip } = changes(vxlanId, before, after);
-    await Promise.all([this.#kernel.changeAll("bridge", bridge), this.#kernel.changeAll("ip", ip)]);
+  async #writeForwardingTable(vxlanId: number, before: ForwardingTable, after: ForwardingTable): Promise<boolean> {
+    const { bridge, ip } = planForwardingChanges(vxlanId, before, after);
+    await Promise.all([this.#kernel.runBatchIgnoringErrors("bridge", bridge), this.#kernel.runBatchIgnoringErrors("ip", ip)]);
     return bridge.length + ip.length > 0;
   }
 
   #delete(names: readonly string[]): Promise<void> {
     const lines = names.map((name) => `link del ${name}`);
-    return this.#kernel.changeAll("ip", lines);
+    return this.#kernel.runBatchIgnoringErrors("ip", lines);
   }
 }
 
 /** Reports whether a device has one of our names but is unused or of the wrong type. */
 function isLeftover({ name, kind }: Link, ports: ReadonlyMap<number, ReadonlySet<string>>): boolean {
-  if (isPort(name)) return ![...ports.values()].some((inUse) => inUse.has(name));
-  const vxlanId = vxlanIdOf(name);
+  if (isBridgePort(name)) return ![...ports.values()].some((inUse) => inUse.has(name));
+  const vxlanId = parseVxlanId(name);
   if (vxlanId === undefined) return false;
-  return !ports.has(vxlanId) || kind !== (name === bridgeOf(vxlanId) ? "bridge" : "vxlan");
+  return !ports.has(vxlanId) || kind !== (name === getBridgeName(vxlanId) ? "bridge" : "vxlan");
 }

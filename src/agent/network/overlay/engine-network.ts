@@ -1,52 +1,61 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { isEncryptedNetwork, type NetworkRow, OVERLAY_OPTIONS } from "../../../model/index.ts";
-import { DRIVER } from "./names.ts";
+import { OVERLAY_DRIVER } from "./names.ts";
 
-/** Where the engine puts the options of a network, and whether it has a way out. */
+/** Keys under which Docker Engine passes a network's driver options and its `internal` flag. */
 const GENERIC = "com.docker.network.generic";
 const INTERNAL = "com.docker.network.internal";
 
-/** What has to be known of a network to build it here. The engine is told when it makes the network, and hands it on to the driver once. */
+/**
+ * The settings needed to set up a network on this node. They are passed to Docker Engine when the
+ * network is created, and the engine forwards them to the driver only once.
+ */
 export interface EngineNetwork {
-  /** In the cluster. */
+  /** Cluster-wide network ID. */
   readonly id: string;
   readonly vxlanId: number;
-  /** UDP port of the nodes. */
+  /** UDP port for VXLAN traffic between nodes. */
   readonly port: number;
   readonly mtu: number;
-  /** Address of this node where packets between nodes go over IPv6; empty over IPv4. */
+  /** This node's address if traffic between nodes uses IPv6. Empty for IPv4. */
   readonly local: string;
   readonly subnets: readonly string[];
-  /** This node's own addresses on the network, the same on every node, with their prefix lengths. */
+  /** Gateway addresses with prefix lengths. They are the same on every node. */
   readonly gateways: readonly string[];
   readonly internal: boolean;
-  /** Its packets take the encrypted way between nodes. */
+  /** Whether traffic between nodes goes through the encrypted tunnel. */
   readonly encrypted: boolean;
 }
 
-/** How the engine is asked for a network of the cluster. */
+/** Driver and IPAM settings for creating a cluster network in Docker Engine. */
 export interface EngineSettings {
   readonly Driver: string;
   readonly Options: Readonly<Record<string, string>>;
   readonly IPAM: JsonObject;
 }
 
-/** What the engine is told to make a network that this driver carries. Throws `config` for one that lacks what only the cluster can give. */
-export function settingsOf(network: NetworkRow, { port, mtu, local }: Pick<EngineNetwork, "port" | "mtu" | "local">): EngineSettings {
+/**
+ * Builds the Docker Engine settings for a network that uses this driver. Throws `config` if the
+ * cluster has not allocated a VXLAN ID yet.
+ */
+export function buildEngineSettings(network: NetworkRow, { port, mtu, local }: Pick<EngineNetwork, "port" | "mtu" | "local">): EngineSettings {
   const { id, spec, ipam, driverOptions } = network;
   const [vxlanId = ""] = (driverOptions[OVERLAY_OPTIONS.vxlanIds] ?? "").split(",");
   if (vxlanId === "") throw new KvorumError("config", `network ${spec.Name} has no VXLAN id yet`);
   const configs = ipam.Config.map(({ Subnet, Gateway }) => ({ ...(Subnet === undefined ? {} : { Subnet }), ...(Gateway === undefined ? {} : { Gateway }) }));
   return {
-    Driver: DRIVER,
+    Driver: OVERLAY_DRIVER,
     Options: { id, vxlan: vxlanId, port: String(port), mtu: String(mtu), local, encrypted: String(isEncryptedNetwork(network)) },
-    IPAM: { Driver: DRIVER, Options: { id }, Config: configs },
+    IPAM: { Driver: OVERLAY_DRIVER, Options: { id }, Config: configs },
   };
 }
 
-/** Reads what the engine hands on. Throws `bad-request` for a network that somebody has made by hand. */
-export function engineNetworkOf(request: JsonObject): EngineNetwork {
+/**
+ * Parses the engine's CreateNetwork request. Throws `bad-request` if the network was created
+ * manually instead of by the agent.
+ */
+export function parseEngineNetwork(request: JsonObject): EngineNetwork {
   const options = isJsonObject(request["Options"]) ? request["Options"] : {};
   const generic = isJsonObject(options[GENERIC]) ? options[GENERIC] : {};
   const text = (name: string): string => String(generic[name] ?? "");
@@ -74,14 +83,14 @@ export function engineNetworkOf(request: JsonObject): EngineNetwork {
  * this driver.
  */
 export function decodeListedNetwork({ Driver, Options, IPAM, Internal }: JsonObject): EngineNetwork | undefined {
-  if (Driver !== DRIVER || !isJsonObject(Options) || Options["id"] === undefined) return undefined;
+  if (Driver !== OVERLAY_DRIVER || !isJsonObject(Options) || Options["id"] === undefined) return undefined;
   const configs = isJsonObject(IPAM) && isJsonArray(IPAM["Config"]) ? IPAM["Config"].filter(isJsonObject) : [];
   const pools = configs.map(({ Subnet = "", Gateway = "" }) => {
     const [address = ""] = String(Gateway).split("/");
     const [, bits] = String(Subnet).split("/");
     return { Pool: Subnet, Gateway: address === "" ? "" : `${address}/${bits}` };
   });
-  return engineNetworkOf({ Options: { [GENERIC]: Options, [INTERNAL]: Internal === true }, IPv4Data: pools });
+  return parseEngineNetwork({ Options: { [GENERIC]: Options, [INTERNAL]: Internal === true }, IPv4Data: pools });
 }
 
 /** Validates a saved entry. */

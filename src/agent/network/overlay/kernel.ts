@@ -1,11 +1,11 @@
 import { open } from "node:fs/promises";
 import type { Processes } from "../../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import { Firewall, ignoreFailure, runTool } from "../host/index.ts";
-import { NAMESPACE } from "./names.ts";
-import type { Place, Reach } from "./reach.ts";
+import { OVERLAY_NAMESPACE } from "./names.ts";
+import type { ForwardingEntry, ForwardingTable } from "./forwarding-table.ts";
 import { isServiceChain } from "./service-rules.ts";
 
 type Tool = "ip" | "bridge";
@@ -39,7 +39,7 @@ export class Kernel {
 
   constructor(processes: Processes) {
     this.#processes = processes;
-    this.firewall = new Firewall({ processes, program: "iptables", namespace: NAMESPACE, owns: isServiceChain });
+    this.firewall = new Firewall({ processes, program: "iptables", namespace: OVERLAY_NAMESPACE, owns: isServiceChain });
   }
 
   /** Runs a command in the agent's network namespace and returns its standard output. */
@@ -48,7 +48,7 @@ export class Kernel {
   }
 
   /** Like `run`, with `lines` as standard input. */
-  feed(lines: readonly string[], ...command: readonly string[]): Promise<string> {
+  runWithInput(lines: readonly string[], ...command: readonly string[]): Promise<string> {
     return runTool(this.#processes, command, lines);
   }
 
@@ -60,7 +60,7 @@ export class Kernel {
   }
 
   /** Creates a named namespace unless it exists. Replaces a leftover file of the same name. */
-  async makeNamespace(name: string): Promise<void> {
+  async ensureNamespace(name: string): Promise<void> {
     const path = namespacePath(name);
     const type = await this.#fileSystemType(path);
     if (type === NSFS_MAGIC) return;
@@ -75,7 +75,7 @@ export class Kernel {
     await this.run("ip", "netns", "exec", name, "sh", "-c", "ip link set lo up && echo 0 > /proc/sys/net/ipv4/ip_forward");
   }
 
-  /** Holds a namespace open, so that `makeNamespace` can undo an `ip netns delete`. */
+  /** Holds a namespace open, so that `ensureNamespace` can undo an `ip netns delete`. */
   async pinNamespace(name: string, processId: number): Promise<AsyncDisposable> {
     const handle = await open(namespacePath(name));
     this.#pinned.set(name, `/proc/${processId}/fd/${handle.fd}`);
@@ -88,17 +88,17 @@ export class Kernel {
   }
 
   /** Runs a batch in the overlay namespace. Stops at the first line that fails. */
-  async change(tool: Tool, lines: readonly string[]): Promise<void> {
-    if (lines.length > 0) await this.feed(lines, tool, "-n", NAMESPACE, "-batch", "-");
+  async runBatch(tool: Tool, lines: readonly string[]): Promise<void> {
+    if (lines.length > 0) await this.runWithInput(lines, tool, "-n", OVERLAY_NAMESPACE, "-batch", "-");
   }
 
   /** Runs a batch to its end and ignores failures. The next periodic pass retries what is left. */
-  async changeAll(tool: Tool, lines: readonly string[]): Promise<void> {
-    if (lines.length > 0) await this.feed(lines, tool, "-n", NAMESPACE, "-force", "-batch", "-").catch(ignoreFailure);
+  async runBatchIgnoringErrors(tool: Tool, lines: readonly string[]): Promise<void> {
+    if (lines.length > 0) await this.runWithInput(lines, tool, "-n", OVERLAY_NAMESPACE, "-force", "-batch", "-").catch(ignoreFailure);
   }
 
   /** Returns the MTU of the host's device that has this address, if there is one. */
-  async mtuOf(address: string): Promise<number | undefined> {
+  async getMtu(address: string): Promise<number | undefined> {
     const found = (await this.#list("ip", "addr", "show", "to", address)).find(({ mtu }) => typeof mtu === "number");
     return found === undefined ? undefined : Number(found["mtu"]);
   }
@@ -115,14 +115,14 @@ export class Kernel {
   }
 
   /** Returns the static neighbor and forwarding entries of the VXLAN devices, by device name. */
-  async reach(): Promise<ReadonlyMap<string, Reach>> {
-    const forwarding = (await this.#list("bridge", "-n", NAMESPACE, "fdb", "show")).filter(({ dst }) => dst !== undefined);
+  async reach(): Promise<ReadonlyMap<string, ForwardingTable>> {
+    const forwarding = (await this.#list("bridge", "-n", OVERLAY_NAMESPACE, "fdb", "show")).filter(({ dst }) => dst !== undefined);
     const nodes = new Map(forwarding.map(({ ifname, mac, dst }) => [`${ifname} ${mac}`, String(dst)]));
-    const devices = new Map<string, Map<string, Place>>();
-    for (const { dev, dst, lladdr } of await this.#list("ip", "-n", NAMESPACE, "neigh", "show", "nud", "permanent")) {
-      const reach = devices.get(String(dev)) ?? new Map<string, Place>();
-      reach.set(String(dst), { mac: String(lladdr), node: nodes.get(`${dev} ${lladdr}`) ?? "" });
-      devices.set(String(dev), reach);
+    const devices = new Map<string, Map<string, ForwardingEntry>>();
+    for (const { dev, dst, lladdr } of await this.#list("ip", "-n", OVERLAY_NAMESPACE, "neigh", "show", "nud", "permanent")) {
+      const readForwardingTables = devices.get(String(dev)) ?? new Map<string, ForwardingEntry>();
+      readForwardingTables.set(String(dst), { mac: String(lladdr), node: nodes.get(`${dev} ${lladdr}`) ?? "" });
+      devices.set(String(dev), readForwardingTables);
     }
     return devices;
   }
@@ -134,7 +134,7 @@ export class Kernel {
   async enableBalancing(): Promise<void> {
     const bridged = "/proc/sys/net/bridge/bridge-nf-call-iptables";
     const script = `[ -e ${bridged} ] || modprobe br_netfilter && echo 1 > ${bridged} && echo 1 > /proc/sys/net/ipv4/ip_forward`;
-    await this.run("ip", "netns", "exec", NAMESPACE, "sh", "-c", script);
+    await this.run("ip", "netns", "exec", OVERLAY_NAMESPACE, "sh", "-c", script);
   }
 
   /** Returns an empty string if the path does not exist. */
@@ -146,9 +146,9 @@ export class Kernel {
     const text = (await this.run(tool, "-j", ...args)).trim();
     try {
       // Some versions print nothing instead of an empty list.
-      return text === "" ? [] : objectsIn(parseJson(text));
+      return text === "" ? [] : filterObjects(parseJson(text));
     } catch (error) {
-      throw new KvorumError("unavailable", `${tool} ${args.join(" ")} printed invalid JSON: ${messageOf(error)}`, { cause: error });
+      throw new KvorumError("unavailable", `${tool} ${args.join(" ")} printed invalid JSON: ${getErrorMessage(error)}`, { cause: error });
     }
   }
 }
@@ -159,7 +159,7 @@ export function namespacePath(name: string): string {
 
 function decodeLink({ ifname, master, ifalias, address, mtu, flags, linkinfo, addr_info }: JsonObject): Link {
   const { info_kind, info_slave_data } = isJsonObject(linkinfo) ? linkinfo : {};
-  const addresses = objectsIn(addr_info).filter(({ scope }) => scope !== "link");
+  const addresses = filterObjects(addr_info).filter(({ scope }) => scope !== "link");
   return {
     name: String(ifname),
     kind: String(info_kind ?? ""),
@@ -173,6 +173,6 @@ function decodeLink({ ifname, master, ifalias, address, mtu, flags, linkinfo, ad
   };
 }
 
-function objectsIn(value: JsonValue | undefined): readonly JsonObject[] {
+function filterObjects(value: JsonValue | undefined): readonly JsonObject[] {
   return isJsonArray(value) ? value.filter(isJsonObject) : [];
 }

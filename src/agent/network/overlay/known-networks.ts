@@ -1,37 +1,40 @@
 import type { Files, Logger } from "../../../lib/platform/index.ts";
-import { passBugs } from "../../../lib/util/assert.ts";
-import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
 import { SerialQueue } from "../../../lib/util/serial-queue.ts";
 import { type EngineNetwork, isEngineNetwork } from "./engine-network.ts";
 import { MAX_WAITING_CHANGES } from "./limits.ts";
 
 const FILE = "overlay.json";
 
-/** The networks that the engine has made with this driver. It tells of each only once, so they are kept in a file. */
+/**
+ * The networks that Docker Engine has created with this driver. The engine reports each network
+ * only once, so they are persisted to a file.
+ */
 export class KnownNetworks {
   readonly #files: Files;
-  readonly #folder: string;
+  readonly #directory: string;
   readonly #networks: Map<string, EngineNetwork>;
-  readonly #turns = new SerialQueue(MAX_WAITING_CHANGES);
+  readonly #queue = new SerialQueue(MAX_WAITING_CHANGES);
 
-  private constructor(files: Files, folder: string, networks: Map<string, EngineNetwork>) {
+  private constructor(files: Files, directory: string, networks: Map<string, EngineNetwork>) {
     this.#files = files;
-    this.#folder = folder;
+    this.#directory = directory;
     this.#networks = networks;
   }
 
   /** Skips a file or entries that cannot be read: they are recovered from the engine later. */
-  static async read(files: Files, folder: string, logger: Logger): Promise<KnownNetworks> {
-    const path = `${folder}/${FILE}`;
+  static async read(files: Files, directory: string, logger: Logger): Promise<KnownNetworks> {
+    const path = `${directory}/${FILE}`;
     const networks = new Map<string, EngineNetwork>();
     try {
       const saved: object = JSON.parse((await files.read(path))?.toString("utf8") ?? "{}");
       for (const [engineId, network] of Object.entries(saved)) if (isEngineNetwork(network)) networks.set(engineId, network);
     } catch (error) {
-      passBugs(error);
-      logger.warn("Failed to read the saved overlay networks; recovering them from the engine", { file: path, error: messageOf(error) });
+      crashOnBug(error);
+      logger.warn("Failed to read the saved overlay networks; recovering them from the engine", { file: path, error: getErrorMessage(error) });
     }
-    return new KnownNetworks(files, folder, networks);
+    return new KnownNetworks(files, directory, networks);
   }
 
   has(engineId: string): boolean {
@@ -61,9 +64,9 @@ export class KnownNetworks {
   }
 
   #write(): Promise<void> {
-    return this.#turns.run(async () => {
-      await this.#files.makeFolder(this.#folder);
-      await this.#files.replace(`${this.#folder}/${FILE}`, Buffer.from(JSON.stringify(Object.fromEntries(this.#networks))));
+    return this.#queue.run(async () => {
+      await this.#files.makeFolder(this.#directory);
+      await this.#files.replace(`${this.#directory}/${FILE}`, Buffer.from(JSON.stringify(Object.fromEntries(this.#networks))));
     });
   }
 }

@@ -1,51 +1,61 @@
-/** Name of the engine's driver, and so of its plugin's socket. */
-export const DRIVER = "kvorum";
-/** Bridges and VXLAN devices are in a network namespace of their own: there the firewall of the host does not see what goes through them. */
-export const NAMESPACE = "kvorum";
+/** Name of the Docker network driver and of its plugin socket. */
+export const OVERLAY_DRIVER = "kvorum";
+/**
+ * Network namespace for the bridges and VXLAN devices. It keeps their traffic away from the host's
+ * firewall.
+ */
+export const OVERLAY_NAMESPACE = "kvorum";
 
-/** Where the encrypted way between nodes begins. */
+/** Network namespace of the encrypted tunnel between nodes. */
 export const TUNNEL_NAMESPACE = "kvorum-tunnel";
-export const TUNNEL = "kvwg";
+export const TUNNEL_DEVICE = "kvwg";
 
-const BRIDGE = "kvb";
-const VXLAN = "kvx";
-/** The end of a container's cable that stays with us; the other end goes into the container. */
-const PORT = "kvp";
-const INSIDE = "kvc";
-/** Names of devices have 15 characters at most. */
+const BRIDGE_PREFIX = "kvb";
+const VXLAN_PREFIX = "kvx";
+/**
+ * Name prefixes of a veth pair: the bridge-side end and the end that is moved into the container.
+ */
+const PORT_PREFIX = "kvp";
+const CONTAINER_VETH_PREFIX = "kvc";
+/** Device names are limited to 15 characters. */
 const ID_CHARACTERS = 12;
 
-export const bridgeOf = (vxlanId: number): string => `${BRIDGE}${vxlanId}`;
-export const vxlanOf = (vxlanId: number): string => `${VXLAN}${vxlanId}`;
-export const portOf = (endpointId: string): string => PORT + endpointId.slice(0, ID_CHARACTERS);
-export const insideOf = (endpointId: string): string => INSIDE + endpointId.slice(0, ID_CHARACTERS);
+export const getBridgeName = (vxlanId: number): string => `${BRIDGE_PREFIX}${vxlanId}`;
+export const getVxlanName = (vxlanId: number): string => `${VXLAN_PREFIX}${vxlanId}`;
+export const getBridgePortName = (endpointId: string): string => PORT_PREFIX + endpointId.slice(0, ID_CHARACTERS);
+export const getContainerVethName = (endpointId: string): string => CONTAINER_VETH_PREFIX + endpointId.slice(0, ID_CHARACTERS);
 /** Returns the name of the container's end of the veth pair that `port` belongs to. */
-export const peerOf = (port: string): string => INSIDE + port.slice(PORT.length);
-export const isPort = (device: string): boolean => device.startsWith(PORT);
+export const getVethPeerName = (port: string): string => CONTAINER_VETH_PREFIX + port.slice(PORT_PREFIX.length);
+export const isBridgePort = (device: string): boolean => device.startsWith(PORT_PREFIX);
 
-/** The network that a bridge or VXLAN device is for; `undefined`: it is neither. */
-export function vxlanIdOf(device: string): number | undefined {
+/**
+ * Returns the VXLAN ID in the name of a bridge or VXLAN device, or `undefined` for other devices.
+ */
+export function parseVxlanId(device: string): number | undefined {
   const [, id] = /^kv[bx](\d+)$/.exec(device) ?? [];
   return id === undefined ? undefined : Number(id);
 }
 
 /**
- * The hardware address of a container, made from its first IP address: so all nodes know it without being told. The first bits say that it is of local meaning
- * (IEEE 802, U/L bit).
+ * Derives a container's MAC address from its first IP address, so that every node can compute it.
+ * The address is locally administered (IEEE 802 U/L bit).
  */
-export function macOf(address: string): string {
-  const bytes = address.includes(":") ? tailOfIpv6(address) : address.split(".").map(Number);
+export function deriveMacAddress(address: string): string {
+  const bytes = address.includes(":") ? getIpv6LowBytes(address) : address.split(".").map(Number);
   return ["02", "42", ...bytes.map((byte) => byte.toString(16).padStart(2, "0"))].join(":");
 }
 
-/** Returns a locally administered address for a network's bridge. It differs from every `macOf`. */
-export function bridgeMacOf(vxlanId: number): string {
+/**
+ * Returns a locally administered MAC address for a network's bridge. It never collides with a
+ * container's address.
+ */
+export function deriveBridgeMacAddress(vxlanId: number): string {
   const bytes = [vxlanId >> 16, (vxlanId >> 8) & 0xff, vxlanId & 0xff];
   return ["02", "4b", "56", ...bytes.map((byte) => byte.toString(16).padStart(2, "0"))].join(":");
 }
 
-/** Its last 32 bits: those that differ within a subnet. */
-function tailOfIpv6(address: string): readonly number[] {
+/** Returns the last 32 bits of an IPv6 address, which are the bits that vary within a subnet. */
+function getIpv6LowBytes(address: string): readonly number[] {
   const [before = "", after] = address.split("::");
   const groups = (text: string): readonly number[] => (text === "" ? [] : text.split(":").map((group) => Number.parseInt(group, 16)));
   const [low = 0, high = 0] = [...(after === undefined ? groups(before) : groups(after))].reverse();

@@ -1,5 +1,5 @@
-import { type Logger, leaveStandIn, NamespaceNetwork, type Network, pause, type RealPlatform, relieveStandIn } from "../../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
+import { type Logger, startStandbyServer, NamespaceNetwork, type Network, pause, type RealPlatform, stopStandbyServer } from "../../../lib/platform/index.ts";
+import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import {
@@ -10,84 +10,93 @@ import {
   OVERLAY_OPTIONS,
   type ProgrammedNetwork,
   parseMtuOption,
-  type Read,
+  type ReadResponse,
 } from "../../../model/index.ts";
 import { Reconciler } from "../host/index.ts";
 import { Devices } from "./devices.ts";
-import { decodeListedNetwork, type EngineNetwork, type EngineSettings, settingsOf } from "./engine-network.ts";
+import { decodeListedNetwork, type EngineNetwork, type EngineSettings, buildEngineSettings } from "./engine-network.ts";
 import { Kernel, namespacePath } from "./kernel.ts";
 import { KnownNetworks } from "./known-networks.ts";
-import { RETRY_MAX_MS, RETRY_MIN_MS, TUNNEL_BYTES, USUAL_MTU, VXLAN_BYTES } from "./limits.ts";
-import { DRIVER, NAMESPACE } from "./names.ts";
-import { type AddressCluster, OwnAddresses } from "./own-addresses.ts";
-import { addressDriver } from "./plugin/address-driver.ts";
-import { networkDriver } from "./plugin/network-driver.ts";
-import { refusalOf, servePlugin } from "./plugin/server.ts";
-import { programmedNetwork } from "./programmed.ts";
-import { type Reach, reachOf } from "./reach.ts";
-import type { NetworkHere } from "./service-rules.ts";
+import { RETRY_MAX_MS, RETRY_MIN_MS, TUNNEL_OVERHEAD_BYTES, DEFAULT_MTU, VXLAN_OVERHEAD_BYTES } from "./limits.ts";
+import { OVERLAY_DRIVER, OVERLAY_NAMESPACE } from "./names.ts";
+import { type ClusterAddressAllocator, LocalAddresses } from "./own-addresses.ts";
+import { createIpamDriver } from "./plugin/address-driver.ts";
+import { createNetworkDriver } from "./plugin/network-driver.ts";
+import { buildPluginError, servePlugin } from "./plugin/server.ts";
+import { readKernelNetworkState } from "./programmed.ts";
+import { type ForwardingTable, buildForwardingTables } from "./forwarding-table.ts";
+import type { LocalOverlayNetwork } from "./service-rules.ts";
 import { isTunnelKey, Tunnel } from "./tunnel.ts";
 import { VirtualAddresses } from "./virtual-addresses.ts";
 
-const SOCKET_FOLDER = "/run/docker/plugins";
+const SOCKET_DIRECTORY = "/run/docker/plugins";
 const ACTIVATED = { Implements: ["NetworkDriver", "IpamDriver"] };
-/** The engine tries each call to a plugin for 15 s when nobody answers, and stops a container in three of them. After a refusal it goes on at once. */
-const WHILE_AWAY = {
+/**
+ * Responses to serve while the agent is down. Docker Engine retries an unanswered plugin call for
+ * 15 s, and stopping a container takes three calls. An error response lets it continue immediately.
+ */
+const OFFLINE_RESPONSES = {
   answers: { "/Plugin.Activate": JSON.stringify(ACTIVATED) },
-  otherwise: JSON.stringify(refusalOf("the Kvorum agent of this node is not running")),
+  otherwise: JSON.stringify(buildPluginError("the Kvorum agent of this node is not running")),
 };
 
 export interface OverlayOptions {
   readonly platform: Pick<RealPlatform, "files" | "processes" | "clock" | "random">;
   readonly logger: Logger;
-  /** Where it keeps what it knows of the engine's networks. */
+  /** Directory in which the known networks are persisted. */
   readonly folder: string;
   /** Where the plugin listens, if the agent cannot write to Docker's plugin directory. */
   readonly socketFolder?: string | undefined;
-  /** Of this process, as its own system sees it. */
+  /** This process's PID, as seen in its own PID namespace. */
   readonly processId: number;
 }
 
-/** The cluster, as the networks of a node need it. */
-export interface OverlaySource extends AddressCluster {
-  /** Address of this node for others. */
+/** The cluster operations that a node's overlay networks depend on. */
+export interface OverlaySource extends ClusterAddressAllocator {
+  /** This node's advertised address. */
   readonly address: string;
-  /** The networks of the node's tasks, as soon as their index is above `minIndex`. Rejects when no server can be asked. */
-  networks(minIndex: number, signal: AbortSignal): Promise<Read<NodeNetworks>>;
-  /** Tells the others the public key of this node. */
+  /**
+   * Returns the networks of this node's tasks, blocking until their index exceeds `minIndex`.
+   * Rejects if no server is reachable.
+   */
+  networks(minIndex: number, signal: AbortSignal): Promise<ReadResponse<NodeNetworks>>;
+  /** Publishes this node's public tunnel key to the other nodes. */
   publish(tunnelKey: string): Promise<unknown>;
 }
 
 /**
- * The networks that containers of several nodes share. The engine asks for them as it asks any plugin. What has been built stays in the kernel when the agent
- * stops, so packets flow on.
+ * Manages multi-host container networks as a Docker network plugin. The devices stay in the kernel
+ * when the agent stops, so traffic is not interrupted.
  */
 export class Overlay {
-  /** Where containers on these networks reach this node: at the gateway of each. The sender's address tells which container it is. */
-  readonly network: Network = new NamespaceNetwork(namespacePath(NAMESPACE));
-  /** Each service has one on each of its networks. */
+  /**
+   * The overlay namespace, where containers reach this node at each network's gateway address. The
+   * source address identifies the container.
+   */
+  readonly network: Network = new NamespaceNetwork(namespacePath(OVERLAY_NAMESPACE));
+  /** Virtual IPs. Each service has one on each of its networks. */
   readonly virtualAddresses: VirtualAddresses;
-  readonly #with: OverlayOptions;
+  readonly #options: OverlayOptions;
   readonly #kernel: Kernel;
   readonly #devices: Devices;
   readonly #tunnel: Tunnel;
   readonly #known: KnownNetworks;
-  /** What the cluster said last. */
-  #reach: ReadonlyMap<string, Reach> = new Map();
+  /** Forwarding tables from the latest cluster update, by network ID. */
+  #forwardingTables: ReadonlyMap<string, ForwardingTable> = new Map();
   #source: OverlaySource | undefined;
-  #said: NodeNetworks | undefined;
-  readonly #addresses: OwnAddresses;
+  #latest: NodeNetworks | undefined;
+  readonly #addresses: LocalAddresses;
   readonly #deviceReconciler: Reconciler;
   readonly #tunnelReconciler: Reconciler;
   #onAttachable: (networks: readonly NetworkRow[]) => void = () => undefined;
   #port = 0;
   #address = "";
-  #heardFirst: () => void = () => undefined;
-  /** Resolves when the cluster has said something. */
-  readonly #heard = new Promise<void>((resolve) => (this.#heardFirst = resolve));
+  #resolveFirstUpdate: () => void = () => undefined;
+  /** Resolves after the first update from the cluster. */
+  readonly #firstUpdate = new Promise<void>((resolve) => (this.#resolveFirstUpdate = resolve));
 
   private constructor(options: OverlayOptions, known: KnownNetworks) {
-    this.#with = options;
+    this.#options = options;
     this.#known = known;
     this.#kernel = new Kernel(options.platform.processes);
     const { logger, processId } = options;
@@ -96,7 +105,7 @@ export class Overlay {
     const findNetwork = (vxlanId: number) => known.all().findLast((network) => network.vxlanId === vxlanId);
     this.#devices = new Devices({ kernel: this.#kernel, clock, processId, findNetwork });
     this.#tunnel = new Tunnel(this.#kernel, clock);
-    this.#addresses = new OwnAddresses({ clock, cluster: () => this.#cluster(), said: () => this.#said });
+    this.#addresses = new LocalAddresses({ clock, cluster: () => this.#cluster(), getLatestNetworks: () => this.#latest });
     this.#deviceReconciler = new Reconciler({ clock, logger, subject: "overlay devices", reconcile: () => this.#reconcileDevices() });
     this.#tunnelReconciler = new Reconciler({ clock, logger, subject: "the tunnel of encrypted networks", reconcile: () => this.#tunnel.reconcile() });
     this.virtualAddresses = new VirtualAddresses({
@@ -105,7 +114,7 @@ export class Overlay {
       clock: options.platform.clock,
       logger: options.logger,
       turn: options.platform.random.int(1_000),
-      networks: () => this.#networksHere(),
+      networks: () => this.#localNetworks(),
     });
   }
 
@@ -117,13 +126,13 @@ export class Overlay {
     const { files } = options.platform;
     const overlay = new Overlay(options, await KnownNetworks.read(files, options.folder, options.logger));
     await overlay.#kernel.probe();
-    await overlay.#kernel.makeNamespace(NAMESPACE);
-    scope.use(await overlay.#kernel.pinNamespace(NAMESPACE, options.processId));
+    await overlay.#kernel.ensureNamespace(OVERLAY_NAMESPACE);
+    scope.use(await overlay.#kernel.pinNamespace(OVERLAY_NAMESPACE, options.processId));
     for (const part of [overlay.virtualAddresses, overlay.#deviceReconciler, overlay.#tunnelReconciler]) scope.use(part);
-    await files.makeFolder(options.socketFolder ?? SOCKET_FOLDER);
+    await files.makeFolder(options.socketFolder ?? SOCKET_DIRECTORY);
     const calls = {
       "Plugin.Activate": () => ACTIVATED,
-      ...networkDriver({
+      ...createNetworkDriver({
         created: (id, network) => overlay.#known.add(id, network),
         deleted: (id) => overlay.#known.remove(id),
         joins: (networkId, endpointId) => overlay.#join(overlay.#known.get(networkId), endpointId),
@@ -132,13 +141,13 @@ export class Overlay {
           await overlay.virtualAddresses.renew();
         },
       }),
-      ...addressDriver(overlay.#addresses),
+      ...createIpamDriver(overlay.#addresses),
     };
-    const path = `${options.socketFolder ?? SOCKET_FOLDER}/${DRIVER}.sock`;
-    await relieveStandIn(path);
+    const path = `${options.socketFolder ?? SOCKET_DIRECTORY}/${OVERLAY_DRIVER}.sock`;
+    await stopStandbyServer(path);
     const server = await servePlugin(path, calls, options.logger);
     scope.defer(() => {
-      if (overlay.#known.all().length > 0) leaveStandIn({ path, ...WHILE_AWAY });
+      if (overlay.#known.all().length > 0) startStandbyServer({ path, ...OFFLINE_RESPONSES });
     });
     scope.use(server);
     // Holding the socket proves that no other agent on this host manages the devices.
@@ -147,28 +156,31 @@ export class Overlay {
     return overlay;
   }
 
-  /** Keeps the networks as the cluster has them, until the scope closes. */
+  /** Keeps the networks in sync with the cluster until the scope closes. */
   follow(scope: Scope, source: OverlaySource): void {
     this.#address = source.address;
     this.#source = source;
-    scope.spawn("overlay networks", (signal) => this.#follow(source, signal));
+    scope.spawn("overlay networks", (signal) => this.#watch(source, signal));
   }
 
-  /** Whether a container of this node is on one of the networks. */
+  /** Whether any container on this node is attached to an overlay network. */
   get hasContainers(): boolean {
-    return this.#networksHere().length > 0;
+    return this.#localNetworks().length > 0;
   }
 
-  /** What the engine is told to make a network. Rejects with `unavailable` for an encrypted one where nothing can encrypt. */
-  async settingsOf(network: NetworkRow): Promise<EngineSettings> {
-    await this.#heard;
+  /**
+   * Returns the settings for creating a network in Docker Engine. Rejects with `unavailable` if the
+   * network is encrypted and WireGuard is missing.
+   */
+  async getEngineSettings(network: NetworkRow): Promise<EngineSettings> {
+    await this.#firstUpdate;
     const encrypted = isEncryptedNetwork(network);
     if (encrypted) await this.#tunnel.check();
     const option = parseMtuOption(network.spec.Options);
     // Earlier versions stored any value and ignored it. Their networks have to keep working.
-    if (option === "invalid") this.#with.logger.warn(`Ignoring an invalid ${OVERLAY_OPTIONS.mtu}`, { network: network.spec.Name });
-    const mtu = (typeof option === "number" ? option : await this.#mtu()) - VXLAN_BYTES[this.#version] - (encrypted ? TUNNEL_BYTES[this.#version] : 0);
-    return settingsOf(network, { port: this.#port, mtu, local: this.#version === 6 ? this.#address : "" });
+    if (option === "invalid") this.#options.logger.warn(`Ignoring an invalid ${OVERLAY_OPTIONS.mtu}`, { network: network.spec.Name });
+    const mtu = (typeof option === "number" ? option : await this.#mtu()) - VXLAN_OVERHEAD_BYTES[this.#version] - (encrypted ? TUNNEL_OVERHEAD_BYTES[this.#version] : 0);
+    return buildEngineSettings(network, { port: this.#port, mtu, local: this.#version === 6 ? this.#address : "" });
   }
 
   /** Reports whether this node lacks what encrypted networks need. */
@@ -182,10 +194,13 @@ export class Overlay {
     }
   }
 
-  /** What the kernel has of a network; `undefined`: no container of this node is on it. */
-  async programmed(networkId: string): Promise<ProgrammedNetwork | undefined> {
+  /**
+   * Returns a network's state in the kernel, or `undefined` if no local container is attached to
+   * it.
+   */
+  async readProgrammedNetwork(networkId: string): Promise<ProgrammedNetwork | undefined> {
     const network = this.#devices.networks.find(({ id }) => id === networkId);
-    return network && programmedNetwork(this.#kernel, network.vxlanId, { balances: this.virtualAddresses.path === "kernel" });
+    return network && readKernelNetworkState(this.#kernel, network.vxlanId, { balances: this.virtualAddresses.path === "kernel" });
   }
 
   /** Recovers networks from the engine's `GET /networks`, in case the saved ones were lost. */
@@ -201,24 +216,35 @@ export class Overlay {
     if (recovered) await this.#deviceReconciler.request();
   }
 
-  /** A container with this address, without a prefix length, is about to be made for a task. */
+  /**
+   * Registers the address (without prefix length) of a task container that is about to be created.
+   */
   expect(networkId: string, address: string): void {
     this.#addresses.expect(networkId, address);
   }
 
-  /** Gives back what containers of this node had on a network that ended while the agent was away. `addresses`: of those that are there, without prefix lengths. */
+  /**
+   * Releases the addresses of local containers that exited while the agent was down. `addresses`
+   * lists those of the remaining containers, without prefix lengths.
+   */
   keepAddresses(networkId: string, addresses: ReadonlySet<string>): Promise<void> {
     return this.#addresses.keepOnly(networkId, addresses);
   }
 
-  /** Calls with the networks that the engine is to have for containers that are no tasks, whenever the cluster says which. There is one listener. */
+  /**
+   * Sets the single listener that receives the attachable networks on every cluster update. The
+   * engine needs these networks for standalone containers.
+   */
   onAttachable(listener: (networks: readonly NetworkRow[]) => void): void {
     this.#onAttachable = listener;
-    if (this.#said !== undefined) listener(this.#said.attachable);
+    if (this.#latest !== undefined) listener(this.#latest.attachable);
   }
 
-  /** Containers that are no tasks have no network here any more: for a node that leaves its cluster. */
-  stopOffering(): void {
+  /**
+   * Withdraws the attachable networks from standalone containers. Called when the node leaves its
+   * cluster.
+   */
+  withdrawAttachable(): void {
     this.#onAttachable([]);
     this.#onAttachable = () => undefined;
   }
@@ -227,14 +253,14 @@ export class Overlay {
     return this.#address.includes(":") ? 6 : 4;
   }
 
-  /** Of packets between nodes. */
+  /** Returns the MTU of the underlay network between nodes. */
   async #mtu(): Promise<number> {
-    return (await this.#kernel.mtuOf(this.#address)) ?? USUAL_MTU;
+    return (await this.#kernel.getMtu(this.#address)) ?? DEFAULT_MTU;
   }
 
   async #openTunnel(): Promise<void> {
-    // Next to the port of packets that are not encrypted.
-    await this.#tunnel.open({ address: this.#address, port: this.#port + 1, mtu: (await this.#mtu()) - TUNNEL_BYTES[this.#version] });
+    // The tunnel uses the port right after the unencrypted VXLAN port.
+    await this.#tunnel.open({ address: this.#address, port: this.#port + 1, mtu: (await this.#mtu()) - TUNNEL_OVERHEAD_BYTES[this.#version] });
   }
 
   async #reconcileDevices(): Promise<boolean> {
@@ -242,58 +268,58 @@ export class Overlay {
     const changed = await this.#devices.reconcile();
     const after = this.#devices.networks;
     if (after.length !== before.length || after.some((network) => !before.includes(network))) {
-      await this.#updateReach();
+      await this.#updateForwardingTables();
       await this.virtualAddresses.renew();
     }
     return changed;
   }
 
-  async #updateReach(): Promise<void> {
+  async #updateForwardingTables(): Promise<void> {
     for (const { id, vxlanId } of this.#devices.networks) {
-      const reach = this.#reach.get(id);
-      if (reach !== undefined) await this.#devices.setReach(vxlanId, reach);
+      const forwarding = this.#forwardingTables.get(id);
+      if (forwarding !== undefined) await this.#devices.setForwardingTable(vxlanId, forwarding);
     }
   }
 
-  async #follow(source: OverlaySource, signal: AbortSignal): Promise<void> {
-    const { platform, logger } = this.#with;
+  async #watch(source: OverlaySource, signal: AbortSignal): Promise<void> {
+    const { platform, logger } = this.#options;
     let index = 0;
     for (let waitMs = RETRY_MIN_MS; !signal.aborted; ) {
       try {
         const { value, meta } = await source.networks(index, signal);
         if (signal.aborted) return;
-        await this.#take(value, source);
+        await this.#applyUpdate(value, source);
         index = meta.index < index ? 0 : meta.index;
         waitMs = RETRY_MIN_MS;
       } catch (error) {
         if (signal.aborted) return;
-        logger.debug("Cannot learn who is on the networks yet", { error: messageOf(error) });
+        logger.debug("Failed to fetch overlay network members; retrying", { error: getErrorMessage(error) });
         await pause(platform.clock, waitMs, signal);
         waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
       }
     }
   }
 
-  async #take(said: NodeNetworks, source: OverlaySource): Promise<void> {
-    this.#said = said;
-    this.#port = said.dataPathPort;
-    this.#reach = reachOf(said, source.nodeId);
-    await this.#updateReach();
-    this.#heardFirst();
-    this.#onAttachable(said.attachable);
-    await this.#addresses.settle();
-    await this.#followKeys(said, source);
+  async #applyUpdate(latest: NodeNetworks, source: OverlaySource): Promise<void> {
+    this.#latest = latest;
+    this.#port = latest.dataPathPort;
+    this.#forwardingTables = buildForwardingTables(latest, source.nodeId);
+    await this.#updateForwardingTables();
+    this.#resolveFirstUpdate();
+    this.#onAttachable(latest.attachable);
+    await this.#addresses.flushReleases();
+    await this.#syncTunnel(latest, source);
   }
 
-  /** The tunnel is there for as long as a task of this node needs it. */
-  async #followKeys({ networks, nodes }: NodeNetworks, { nodeId, publish }: OverlaySource): Promise<void> {
+  /** Keeps the tunnel open and its peers current for as long as a local task needs it. */
+  async #syncTunnel({ networks, nodes }: NodeNetworks, { nodeId, publish }: OverlaySource): Promise<void> {
     const encrypted = networks.filter(({ network }) => isEncryptedNetwork(network));
     if (encrypted.length === 0) return this.#tunnel.close();
     try {
       await this.#openTunnel();
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
-      return; // the task that needs it says why
+      return; // the task that needs the tunnel reports the error
     }
     const others = new Set(encrypted.flatMap(({ members }) => Object.keys(members)).filter((id) => id !== nodeId));
     const peers = [...others].sort().flatMap((id) => {
@@ -305,19 +331,19 @@ export class Overlay {
   }
 
   #cluster(): OverlaySource {
-    if (this.#source === undefined) throw new KvorumError("unavailable", "this node is in no cluster at the moment");
+    if (this.#source === undefined) throw new KvorumError("unavailable", "this node is not currently part of a cluster");
     return this.#source;
   }
 
   async #join(network: EngineNetwork, endpointId: string): Promise<{ readonly device: string; readonly subnets: readonly string[] }> {
     if (network.encrypted) await this.#openTunnel();
-    const device = await this.#devices.attach(network, endpointId, this.#reach.get(network.id));
-    await this.#updateReach(); // the cluster may have changed while the devices were being created
+    const device = await this.#devices.attach(network, endpointId, this.#forwardingTables.get(network.id));
+    await this.#updateForwardingTables(); // the cluster may have changed while the devices were being created
     await this.virtualAddresses.renew();
     return { device, subnets: network.subnets.length > 1 ? network.subnets : [] };
   }
 
-  #networksHere(): readonly NetworkHere[] {
+  #localNetworks(): readonly LocalOverlayNetwork[] {
     return this.#devices.networks.flatMap(({ id, vxlanId, gateways }) => {
       const own = gateways.filter((one) => !one.includes(":"));
       return own.length === 0 ? [] : [{ id, vxlanId, gateways: own }];

@@ -3,105 +3,121 @@ import type { NodeNetworks } from "../../../model/index.ts";
 import { RESTART_GRACE_MS } from "./limits.ts";
 import type { AddressSource } from "./plugin/address-driver.ts";
 
-/** Who gives addresses to containers that are no tasks. */
-export interface AddressCluster {
+/** Allocates addresses for standalone containers. */
+export interface ClusterAddressAllocator {
   readonly nodeId: string;
-  /** Gives one, with its prefix length; `address`: the one that is wanted, if any. Rejects with the reason. */
+  /**
+   * Allocates an address and returns it with its prefix length. `address` is the requested address,
+   * or empty for any. Rejects if allocation fails.
+   */
   attach(networkId: string, address: string): Promise<string>;
-  /** Takes it back. */
+  /** Releases an address. */
   detach(networkId: string, address: string): Promise<unknown>;
 }
 
-export interface OwnAddressesOptions {
+export interface LocalAddressesOptions {
   readonly clock: Pick<Clock, "now">;
-  /** Throws `unavailable` for a node that is in no cluster. */
-  cluster(): AddressCluster;
-  /** What the cluster said last; `undefined`: nothing yet. */
-  said(): NodeNetworks | undefined;
+  /** Throws `unavailable` if the node is not part of a cluster. */
+  cluster(): ClusterAddressAllocator;
+  /** Returns the latest update from the cluster, or `undefined` before the first one. */
+  getLatestNetworks(): NodeNetworks | undefined;
 }
 
-/** The addresses of this node's containers on shared networks. Tasks come with theirs; others get one from the cluster when they start, and it gets them back. */
-export class OwnAddresses implements AddressSource {
-  readonly #with: OwnAddressesOptions;
+/**
+ * Tracks the overlay addresses of this node's containers. Task addresses are preallocated.
+ * Standalone containers get an address from the cluster on start and release it on exit.
+ */
+export class LocalAddresses implements AddressSource {
+  readonly #options: LocalAddressesOptions;
   /** Network and address of each task that the runner has announced. */
   readonly #tasks = new Set<string>();
-  /** The same of each other container that has started in this life of the agent. */
-  readonly #given = new Set<string>();
-  /** What the cluster is to get back as soon as it can be asked. */
-  readonly #owed = new Set<string>();
+  /** Network and address of each standalone container started during this run of the agent. */
+  readonly #allocated = new Set<string>();
+  /** Addresses to release as soon as a server is reachable. */
+  readonly #pendingReleases = new Set<string>();
   /**
    * Release times of task addresses. `docker restart` releases a container's address and requests
    * it again, and the cluster may have ended the task in between.
    */
   readonly #released = new Map<string, number>();
 
-  constructor(options: OwnAddressesOptions) {
-    this.#with = options;
+  constructor(options: LocalAddressesOptions) {
+    this.#options = options;
   }
 
-  /** A container with this address, without a prefix length, is about to be made for a task. */
+  /**
+   * Registers the address (without prefix length) of a task container that is about to be created.
+   */
   expect(networkId: string, address: string): void {
     this.#tasks.add(`${networkId} ${address}`);
   }
 
-  isOfTask(networkId: string, address: string): boolean {
+  isTaskAddress(networkId: string, address: string): boolean {
     const key = `${networkId} ${address}`;
     this.#expireReleased();
     return this.#tasks.has(key) || this.#released.has(key) || this.#isKnownTask(networkId, address);
   }
 
-  async take(networkId: string, wanted: string): Promise<string> {
-    const address = await this.#with.cluster().attach(networkId, wanted);
-    this.#given.add(`${networkId} ${bare(address)}`);
+  async allocate(networkId: string, wanted: string): Promise<string> {
+    const address = await this.#options.cluster().attach(networkId, wanted);
+    this.#allocated.add(`${networkId} ${stripPrefixLength(address)}`);
     return address;
   }
 
-  async giveBack(networkId: string, address: string): Promise<void> {
-    const which = `${networkId} ${address}`;
-    const wasGiven = this.#given.delete(which);
-    const isTask = this.#tasks.delete(which) || this.#isKnownTask(networkId, address);
+  async release(networkId: string, address: string): Promise<void> {
+    const key = `${networkId} ${address}`;
+    const wasAllocated = this.#allocated.delete(key);
+    const isTask = this.#tasks.delete(key) || this.#isKnownTask(networkId, address);
     // A network that is not attachable has only tasks, even if this run has not seen them start.
-    const onlyTasks = !wasGiven && this.#with.said()?.attachable.some(({ id }) => id === networkId) === false;
+    const onlyTasks = !wasAllocated && this.#options.getLatestNetworks()?.attachable.some(({ id }) => id === networkId) === false;
     this.#expireReleased();
-    if (isTask || onlyTasks) this.#released.set(which, this.#with.clock.now());
+    if (isTask || onlyTasks) this.#released.set(key, this.#options.clock.now());
     if (isTask) return;
-    this.#owed.add(which);
-    await this.settle();
+    this.#pendingReleases.add(key);
+    await this.flushReleases();
   }
 
-  /** Gives back what containers had that ended while the agent was away. `addresses`: of those that are there, without prefix lengths. */
+  /**
+   * Releases the addresses of containers that exited while the agent was down. `addresses` lists
+   * those of the remaining containers, without prefix lengths.
+   */
   async keepOnly(networkId: string, addresses: ReadonlySet<string>): Promise<void> {
-    const network = this.#with.said()?.attachable.find(({ id }) => id === networkId);
+    const network = this.#options.getLatestNetworks()?.attachable.find(({ id }) => id === networkId);
     for (const { nodeId, address } of network?.containers ?? []) {
-      const which = `${networkId} ${bare(address)}`;
-      if (nodeId === this.#with.cluster().nodeId && !addresses.has(bare(address)) && !this.#given.has(which)) this.#owed.add(which);
+      const key = `${networkId} ${stripPrefixLength(address)}`;
+      if (nodeId === this.#options.cluster().nodeId && !addresses.has(stripPrefixLength(address)) && !this.#allocated.has(key)) this.#pendingReleases.add(key);
     }
-    await this.settle();
+    await this.flushReleases();
   }
 
-  /** Gives back what is owed. Rejects when no server can be asked: then it is still owed. */
-  async settle(): Promise<void> {
-    for (const which of this.#owed) {
-      const [networkId = "", address = ""] = which.split(" ");
-      await this.#with.cluster().detach(networkId, address);
-      this.#owed.delete(which);
+  /**
+   * Sends the pending releases. Rejects if no server is reachable, in which case they stay pending.
+   */
+  async flushReleases(): Promise<void> {
+    for (const key of this.#pendingReleases) {
+      const [networkId = "", address = ""] = key.split(" ");
+      await this.#options.cluster().detach(networkId, address);
+      this.#pendingReleases.delete(key);
     }
   }
 
   #expireReleased(): void {
-    const now = this.#with.clock.now();
+    const now = this.#options.clock.now();
     for (const [key, releasedAt] of this.#released) if (now - releasedAt > RESTART_GRACE_MS) this.#released.delete(key);
   }
 
-  /** What an earlier life of the agent has announced, the cluster knows. */
+  /**
+   * Checks the cluster state for a task address, which covers tasks started by a previous run of
+   * the agent.
+   */
   #isKnownTask(networkId: string, address: string): boolean {
-    const { network, members } = this.#with.said()?.networks.find((one) => one.network.id === networkId) ?? {};
-    if (network?.containers?.some((container) => bare(container.address) === address)) return false;
-    return (members?.[this.#with.cluster().nodeId] ?? []).some((task) => task.split(" ").includes(address));
+    const { network, members } = this.#options.getLatestNetworks()?.networks.find((one) => one.network.id === networkId) ?? {};
+    if (network?.containers?.some((container) => stripPrefixLength(container.address) === address)) return false;
+    return (members?.[this.#options.cluster().nodeId] ?? []).some((task) => task.split(" ").includes(address));
   }
 }
 
-/** An address without its prefix length. */
-function bare(address: string): string {
+/** Strips the prefix length from an address. */
+function stripPrefixLength(address: string): string {
   return address.split("/")[0] ?? "";
 }

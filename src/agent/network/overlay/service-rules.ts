@@ -4,21 +4,27 @@ import type { Chains, Hook, RuleSet, Tables } from "../host/index.ts";
 import { canonicalCidr } from "../host/index.ts";
 
 /** A network that has containers on this node. */
-export interface NetworkHere {
-  /** In the cluster. */
+export interface LocalOverlayNetwork {
+  /** Cluster-wide network ID. */
   readonly id: string;
   readonly vxlanId: number;
   /** This node's own IPv4 address in each subnet, with its prefix length. */
   readonly gateways: readonly string[];
 }
 
-/** Leads from the address of each service to its own chain, which chooses one of its tasks. */
+/** Dispatches each virtual IP to a per-service chain, which selects a task. */
 const SERVICES = "KVORUM-SERVICES";
-/** A task that reaches itself by the address of its service would get packets from itself: they come from the gateway instead. */
+/**
+ * Hairpin NAT. When a task reaches itself through its service's virtual IP, the source address is
+ * rewritten to the gateway.
+ */
 const SELF = "KVORUM-SELF";
 const UDP = "KVORUM-UDP";
 
-/** Never called. It uses every kernel feature that the other rules need, so a gap shows early. */
+/**
+ * No rule jumps to this chain. It uses every kernel feature that the other rules need, so that a
+ * missing feature is detected early.
+ */
 const TRIAL = "KVORUM-TRIAL";
 
 const HOOKS: readonly Hook[] = [
@@ -42,70 +48,77 @@ export function adoptRules(actual: Tables): RuleSet {
 function withBaseChains(nat: Chains, raw: Chains): RuleSet {
   const chains = {
     raw: new Map([[UDP, []], ...raw, [TRIAL, ["-p udp -j CT --zone-orig 1"]]]),
-    nat: new Map([[SERVICES, []], [SELF, []], ...nat, [TRIAL, inTurns(["192.0.2.1", "192.0.2.2"], 0)]]),
+    nat: new Map([[SERVICES, []], [SELF, []], ...nat, [TRIAL, buildRoundRobinRules(["192.0.2.1", "192.0.2.2"], 0)]]),
   };
   return { chains, hooks: HOOKS };
 }
 
-/** The address of a service on a network, and the tasks that it leads to. All are of IPv4, without prefix lengths. */
+/**
+ * A service's virtual IP on one network and its backend tasks. All addresses are IPv4, without
+ * prefix lengths.
+ */
 export interface VirtualAddress {
   readonly networkId: string;
   readonly address: string;
   readonly tasks: readonly { readonly nodeId: string; readonly address: string }[];
-  /** They choose a task. */
+  /** The iptables rules that select a task. */
   readonly rules: readonly string[];
 }
 
-/** `turn`: with which task it begins. Else all nodes would send their first connection to the same one. */
-export function virtualAddressesOf({ virtualIps, tasks }: TrafficService, turn: number): readonly VirtualAddress[] {
+/**
+ * Builds a service's virtual IPs. `offset` selects the first task of the round robin, so that nodes
+ * do not all send their first connection to the same task.
+ */
+export function buildVirtualAddresses({ virtualIps, tasks }: TrafficService, offset: number): readonly VirtualAddress[] {
   return virtualIps.flatMap(({ networkId, address }) => {
-    const bare = withoutPrefix(address);
-    if (!isIPv4(bare)) return [];
-    const reached = tasks.flatMap((task) => taskOn(networkId, task));
+    const ip = withoutPrefix(address);
+    if (!isIPv4(ip)) return [];
+    const reached = tasks.flatMap((task) => findTaskAddress(networkId, task));
     const targets = reached.map((task) => task.address);
-    return [{ networkId, address: bare, tasks: reached, rules: inTurns(targets, turn) }];
+    return [{ networkId, address: ip, tasks: reached, rules: buildRoundRobinRules(targets, offset) }];
   });
 }
 
-function taskOn(networkId: string, { nodeId, networks }: TrafficTask): VirtualAddress["tasks"] {
+function findTaskAddress(networkId: string, { nodeId, networks }: TrafficTask): VirtualAddress["tasks"] {
   const { addresses = [] } = networks.find((network) => network.networkId === networkId) ?? {};
   const address = addresses.map(withoutPrefix).find(isIPv4);
   return address === undefined ? [] : [{ nodeId, address }];
 }
 
 export interface RulesContext {
-  /** By id. Addresses on others have no rules here. */
-  readonly networks: ReadonlyMap<string, NetworkHere>;
+  /** Local networks by ID. Virtual IPs on other networks get no rules on this node. */
+  readonly networks: ReadonlyMap<string, LocalOverlayNetwork>;
   readonly nodeId: string;
   readonly before: Tables;
 }
 
-/** What brings connections to tasks, in turns. */
-export function rulesOf(addresses: Iterable<VirtualAddress>, { networks, nodeId, before }: RulesContext): RuleSet {
+/** Builds the rules that balance connections across tasks in round-robin order. */
+export function buildServiceRules(addresses: Iterable<VirtualAddress>, { networks, nodeId, before }: RulesContext): RuleSet {
   const nat = new Map<string, readonly string[]>();
   const zones: string[] = [];
   const self = new Set<string>();
-  const calls = [...networks.values()].flatMap(resolverRules);
-  const known = new Map((before["raw"]?.get(UDP) ?? []).map((rule) => [rule.split(" ")[1], Number(targetOf(rule))]));
+  const jumps = [...networks.values()].flatMap(buildResolverRules);
+  const known = new Map((before["raw"]?.get(UDP) ?? []).map((rule) => [rule.split(" ")[1], Number(getRuleTarget(rule))]));
   for (const { networkId, address, tasks, rules } of addresses) {
     const network = networks.get(networkId);
     if (network === undefined) continue;
     const gateway = withoutPrefix(network.gateways[0] ?? "");
-    calls.push(`-d ${address}/32 -j ${chainOf(address)}`);
-    nat.set(chainOf(address), rules);
+    jumps.push(`-d ${address}/32 -j ${getServiceChainName(address)}`);
+    nat.set(getServiceChainName(address), rules);
     for (const task of tasks) if (task.nodeId === nodeId) self.add(`-s ${task.address}/32 -d ${task.address}/32 -j SNAT --to-source ${gateway}`);
-    const zone = zoneOf(known.get(`${address}/32`) ?? 0, before["nat"]?.get(chainOf(address)) ?? [], rules);
+    const zone = selectConntrackZone(known.get(`${address}/32`) ?? 0, before["nat"]?.get(getServiceChainName(address)) ?? [], rules);
     if (zone > 0) zones.push(`-d ${address}/32 -p udp -j CT --zone-orig ${zone}`);
   }
-  nat.set(SERVICES, calls).set(SELF, [...self]);
+  nat.set(SERVICES, jumps).set(SELF, [...self]);
   return withBaseChains(nat, new Map([[UDP, zones]]));
 }
 
 /**
- * The resolver's answer leaves from the gateway of the container's own subnet, and a container that has asked another gateway would drop it. So questions are led to
- * that one, and the kernel puts the address that was asked back into the answer.
+ * Returns rules that redirect DNS queries to the gateway of the container's own subnet. The
+ * resolver always responds from that gateway, so a container that queried another gateway would
+ * drop the response. NAT restores the queried address in the response.
  */
-function resolverRules({ gateways }: NetworkHere): readonly string[] {
+function buildResolverRules({ gateways }: LocalOverlayNetwork): readonly string[] {
   return gateways.flatMap((own) =>
     gateways
       .filter((other) => other !== own)
@@ -113,23 +126,26 @@ function resolverRules({ gateways }: NetworkHere): readonly string[] {
   );
 }
 
-/** Returns the addresses of the tasks that a service's address leads to. */
-export function tasksBehind(address: string, tables: Tables): readonly string[] {
-  return (tables["nat"]?.get(chainOf(address)) ?? []).map(targetOf);
+/** Returns the addresses of the tasks behind a virtual IP. */
+export function getBackendAddresses(address: string, tables: Tables): readonly string[] {
+  return (tables["nat"]?.get(getServiceChainName(address)) ?? []).map(getRuleTarget);
 }
 
-/** The task that a rule leads to. */
-function targetOf(rule: string): string {
+/** Returns a rule's last argument, such as the task address of a DNAT rule. */
+function getRuleTarget(rule: string): string {
   return rule.slice(rule.lastIndexOf(" ") + 1);
 }
 
-function chainOf(address: string): string {
+function getServiceChainName(address: string): string {
   return `KVORUM-${address}`;
 }
 
-/** The first of three takes every third connection, the next every second of the rest, the last what remains. */
-function inTurns(addresses: readonly string[], turn: number): readonly string[] {
-  const at = addresses.length === 0 ? 0 : turn % addresses.length;
+/**
+ * Builds round-robin rules. With three tasks, the first rule matches every third connection, the
+ * second matches every other remaining one, and the last matches the rest.
+ */
+function buildRoundRobinRules(addresses: readonly string[], offset: number): readonly string[] {
+  const at = addresses.length === 0 ? 0 : offset % addresses.length;
   return [...addresses.slice(at), ...addresses.slice(0, at)].map((address, index, { length }) => {
     const every = length - index;
     return `${every === 1 ? "" : `-m statistic --mode nth --every ${every} --packet 0 `}-j DNAT --to-destination ${address}`;
@@ -137,16 +153,17 @@ function inTurns(addresses: readonly string[], turn: number): readonly string[] 
 }
 
 /**
- * The kernel keeps sending the datagrams of a client to the same task for as long as they come, whether it is there or not. So those of a service that has lost a task are
- * tracked anew, in another zone. 0: it has lost none.
+ * Returns the conntrack zone for a service's UDP traffic. Conntrack pins an active UDP client to
+ * its task even after the task is gone, so the service moves to a new zone whenever it loses a
+ * task. Zone 0 means that it has never lost one.
  */
-function zoneOf(zone: number, before: readonly string[], after: readonly string[]): number {
+function selectConntrackZone(zone: number, before: readonly string[], after: readonly string[]): number {
   if (before === after) return zone;
-  const tasks = new Set(after.map(targetOf));
-  return before.every((rule) => tasks.has(targetOf(rule))) ? zone : (zone % MAX_ZONE) + 1;
+  const tasks = new Set(after.map(getRuleTarget));
+  return before.every((rule) => tasks.has(getRuleTarget(rule))) ? zone : (zone % MAX_ZONE) + 1;
 }
 
-/** Zones have 16 bits. */
+/** Conntrack zone IDs are 16 bits wide. */
 const MAX_ZONE = 65_535;
 
 function withoutPrefix(address: string): string {

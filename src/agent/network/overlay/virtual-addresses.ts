@@ -3,7 +3,7 @@ import type { TrafficChanges } from "../../../model/index.ts";
 import { type Pass, planRules, Reconciler, type Tables } from "../host/index.ts";
 import type { Devices } from "./devices.ts";
 import type { Kernel } from "./kernel.ts";
-import { adoptRules, isServiceChain, type NetworkHere, rulesOf, type VirtualAddress, virtualAddressesOf } from "./service-rules.ts";
+import { adoptRules, isServiceChain, type LocalOverlayNetwork, buildServiceRules, type VirtualAddress, buildVirtualAddresses } from "./service-rules.ts";
 
 export interface VirtualAddressesOptions {
   readonly kernel: Kernel;
@@ -13,7 +13,7 @@ export interface VirtualAddressesOptions {
   /** Offset at which this node starts its round robin. */
   readonly turn: number;
   /** Returns the networks that have containers on this node. */
-  networks(): readonly NetworkHere[];
+  networks(): readonly LocalOverlayNetwork[];
 }
 
 /**
@@ -47,13 +47,13 @@ export class VirtualAddresses implements AsyncDisposable {
     return this.#reconciler.failure === undefined ? "kernel" : "none";
   }
 
-  /** Resolves when no new connection goes to a task that is gone. */
+  /** Applies service changes. Resolves once removed tasks no longer receive new connections. */
   update({ whole, services, removed }: Omit<TrafficChanges, "seen">, nodeId: string): Promise<void> {
     this.#nodeId = nodeId;
     this.#updated = true;
     if (whole) this.#addresses.clear();
     for (const id of removed) this.#addresses.delete(id);
-    for (const service of services) this.#addresses.set(service.id, virtualAddressesOf(service, this.#options.turn));
+    for (const service of services) this.#addresses.set(service.id, buildVirtualAddresses(service, this.#options.turn));
     return this.renew();
   }
 
@@ -71,7 +71,7 @@ export class VirtualAddresses implements AsyncDisposable {
     const { kernel, devices } = this.#options;
     const networks = new Map(this.#options.networks().map((network) => [network.id, network]));
     const addresses = this.#updated ? [...this.#addresses.values()].flat() : undefined;
-    const build = (before: Tables) => (addresses === undefined ? adoptRules(before) : rulesOf(addresses, { networks, nodeId: this.#nodeId, before }));
+    const build = (before: Tables) => (addresses === undefined ? adoptRules(before) : buildServiceRules(addresses, { networks, nodeId: this.#nodeId, before }));
 
     const written = this.#written;
     const isCurrent = written !== undefined && planRules(written, { ...build(written), hooks: [] }, isServiceChain).length === 0;

@@ -1,27 +1,28 @@
 import type { Clock, Random } from "../../../lib/platform/index.ts";
-import { AVOID_MS } from "./limits.ts";
+import { FAILED_BACKEND_PENALTY_MS } from "./limits.ts";
 
-/** A task as a connection reaches it. */
+/** The address at which a task accepts connections. */
 export interface Backend {
   readonly taskId: string;
   readonly host: string;
   readonly port: number;
-  /** It runs on this node. */
+  /** Whether the task runs on this node. */
   readonly isHere: boolean;
 }
 
-/** Chooses the tasks behind one published port in turns. */
+/** Selects among the tasks behind one published port in round-robin order. */
 export class Balancer {
   readonly #clock: Clock;
-  /** Tasks that could not be reached, and until when they are tried last. */
+  /** Unreachable tasks, mapped to the time until which they are tried last. */
   readonly #failed = new Map<string, number>();
   #backends: readonly Backend[] = [];
-  #turn: number;
+  #nextIndex: number;
 
   constructor({ clock, random }: { readonly clock: Clock; readonly random: Random }) {
     this.#clock = clock;
-    // Else all nodes would send their first connection to the same task.
-    this.#turn = random.int(1_000);
+    // Start at a random offset so that nodes do not all send their first connection to the same
+    // task.
+    this.#nextIndex = random.int(1_000);
   }
 
   get backends(): readonly Backend[] {
@@ -33,25 +34,25 @@ export class Balancer {
     for (const id of this.#failed.keys()) if (!backends.some(({ taskId }) => taskId === id)) this.#failed.delete(id);
   }
 
-  /** The next task that is not among `tried`; `undefined`: there is none left. */
+  /** Returns the next task that is not in `tried`, or `undefined` if none is left. */
   next(tried?: ReadonlySet<string>): Backend | undefined {
     const { length } = this.#backends;
     let last: Backend | undefined;
     for (let step = 0; step < length; step++) {
-      const backend = this.#backends[(this.#turn + step) % length];
+      const backend = this.#backends[(this.#nextIndex + step) % length];
       if (backend === undefined || tried?.has(backend.taskId) === true) continue;
       if (this.#failed.size > 0 && this.#isAvoided(backend)) {
         last ??= backend;
         continue;
       }
-      this.#turn = (this.#turn + step + 1) % length;
+      this.#nextIndex = (this.#nextIndex + step + 1) % length;
       return backend;
     }
     return last;
   }
 
-  failed({ taskId }: Backend): void {
-    this.#failed.set(taskId, this.#clock.now() + AVOID_MS);
+  markFailed({ taskId }: Backend): void {
+    this.#failed.set(taskId, this.#clock.now() + FAILED_BACKEND_PENALTY_MS);
   }
 
   #isAvoided({ taskId }: Backend): boolean {

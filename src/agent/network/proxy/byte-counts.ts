@@ -1,19 +1,22 @@
 import type { Clock, Counter } from "../../../lib/platform/index.ts";
-import { COUNT_MS } from "./limits.ts";
-import type { TrafficMeters } from "./meters.ts";
+import { BYTE_COUNT_FLUSH_MS } from "./limits.ts";
+import type { TrafficMeters } from "./metrics.ts";
 import type { RelayCounts } from "./relay.ts";
 
-/** Sums up the bytes of all connections to a port before they get into its metrics. */
+/**
+ * Accumulates the byte counts of all connections to a port and flushes them to the metrics in
+ * batches.
+ */
 export class ByteCounts implements RelayCounts {
   readonly #clock: Clock;
-  readonly #meters: TrafficMeters;
+  readonly #metrics: TrafficMeters;
   #received = 0;
   #sent = 0;
   #armed = false;
 
-  constructor(clock: Clock, meters: TrafficMeters) {
+  constructor(clock: Clock, metrics: TrafficMeters) {
     this.#clock = clock;
-    this.#meters = meters;
+    this.#metrics = metrics;
   }
 
   received(bytes: number): void {
@@ -28,16 +31,16 @@ export class ByteCounts implements RelayCounts {
 
   #arm(): void {
     this.#armed = true;
-    this.#clock.after(COUNT_MS, () => {
+    this.#clock.after(BYTE_COUNT_FLUSH_MS, () => {
       this.#armed = false;
-      tell(this.#meters.received, this.#received);
-      tell(this.#meters.sent, this.#sent);
+      addIfPositive(this.#metrics.received, this.#received);
+      addIfPositive(this.#metrics.sent, this.#sent);
       this.#received = 0;
       this.#sent = 0;
     });
   }
 }
 
-function tell(counter: Counter, bytes: number): void {
+function addIfPositive(counter: Counter, bytes: number): void {
   if (bytes > 0) counter.add(bytes);
 }

@@ -3,7 +3,7 @@ import { KvorumError } from "../../../lib/util/errors.ts";
 import { ignoreFailure, type Pass } from "../host/index.ts";
 import { Conntrack } from "./conntrack.ts";
 import { KernelDrain } from "./kernel-drain.ts";
-import { FAMILIES, type Family, type KernelRoute, portChains } from "./kernel-rules.ts";
+import { IP_FAMILIES, type IpFamily, type KernelRoute, buildPortChains } from "./kernel-rules.ts";
 import { KernelTables } from "./kernel-tables.ts";
 
 export interface KernelPathOptions {
@@ -11,13 +11,14 @@ export interface KernelPathOptions {
   readonly network: Network;
   readonly processes: Processes;
   readonly logger: Logger;
-  /** Refuse to work without the program `conntrack`, since requests can be lost then. */
+  /** Fail if the `conntrack` tool is missing, because requests can be lost without it. */
   readonly needsConntrack?: boolean;
 }
 
 /**
- * Has the kernel bring connections of other machines to tasks, by iptables: faster than the agent, which sees nothing of them. So none is
- * counted. The agent's own ports stay open below: for clients on this node, and while there is no task.
+ * Forwards connections from other machines to tasks with iptables. This is faster than proxying,
+ * but bypasses the agent's metrics. The agent keeps listening on the ports to serve local clients,
+ * and all clients while no task is available.
  */
 export class KernelPath implements Disposable {
   readonly #families: readonly { readonly tables: KernelTables; readonly drain: KernelDrain }[];
@@ -32,47 +33,48 @@ export class KernelPath implements Disposable {
   }
 
   /**
-   * For the versions of IP for which the kernel does it. Rejects with `unavailable` where there is none, or not for this process. What an agent left that was killed
-   * holds until the first update.
+   * Opens the kernel path for every supported IP version. Rejects with `unavailable` if there is
+   * none or the process lacks the privileges. Rules left by a killed agent stay in effect until the
+   * first update.
    */
   static async open(options: KernelPathOptions): Promise<KernelPath> {
     const conntrack = await Conntrack.open(options.processes);
     if (conntrack === undefined && options.needsConntrack === true) throw new KvorumError("unavailable", "install conntrack and run the agent as root");
     const tables: KernelTables[] = [];
-    let fault: KvorumError | undefined;
-    for (const family of FAMILIES) {
+    let firstError: KvorumError | undefined;
+    for (const family of IP_FAMILIES) {
       const table = new KernelTables(family, options);
       try {
         await table.probe();
         tables.push(table);
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
-        options.logger.debug("The kernel does not bring connections to tasks", { ip_version: family.version, reason: error.message });
-        fault ??= error;
+        options.logger.debug("Kernel forwarding of published ports is unavailable", { ip_version: family.version, reason: error.message });
+        firstError ??= error;
         // Rules of a previous run would never be updated again.
         await table.remove().catch(ignoreFailure);
       }
     }
-    if (tables.length === 0 && fault !== undefined) throw fault;
+    if (tables.length === 0 && firstError !== undefined) throw firstError;
     if (conntrack === undefined) options.logger.warn("Requests to published ports may be lost when tasks stop: install conntrack");
     return new KernelPath(options, tables, conntrack);
   }
 
   /** Removes all rules for published ports, including those of a previous run. */
   static async clear(options: KernelPathOptions): Promise<void> {
-    for (const family of FAMILIES) {
+    for (const family of IP_FAMILIES) {
       // The kernel may lack this IP version, or the agent the privileges.
       const removed = await new KernelTables(family, options).remove().catch(ignoreFailure);
       if (removed === true) await (await Conntrack.open(options.processes))?.releaseUdp(family);
     }
   }
 
-  /** Versions of IP whose connections go this way. */
-  get versions(): readonly Family["version"][] {
+  /** The IP versions that the kernel forwards. */
+  get versions(): readonly IpFamily["version"][] {
     return this.#families.map(({ tables }) => tables.family.version);
   }
 
-  /** Tasks that get no new connections and may still be answering. */
+  /** IDs of tasks that are still draining. */
   get busy(): readonly string[] {
     return this.#families.flatMap(({ drain }) => drain.busy);
   }
@@ -95,7 +97,7 @@ export class KernelPath implements Disposable {
     this.#hasRules = true;
     let anyChanged = false;
     for (const { tables, drain } of this.#families) {
-      const { written, changed } = await tables.write(portChains(routes, tables.family.version));
+      const { written, changed } = await tables.write(buildPortChains(routes, tables.family.version));
       drain.update(written);
       anyChanged ||= changed;
     }

@@ -2,33 +2,38 @@ import { formatAddress, type HostPort, parseAddress } from "../../../lib/platfor
 import type { Hook, RuleSet } from "../host/index.ts";
 import type { Backend } from "./balancer.ts";
 
-/** A published port and where its connections go. */
+/** A published port and its backends. */
 export interface KernelRoute {
   readonly protocol: "tcp" | "udp";
   readonly port: number;
   readonly backends: readonly Backend[];
-  /** All tasks are on this node. Their answers pass through it anyway, so the client's address is left as it is. */
+  /**
+   * Whether all tasks run on this node. Responses then pass through this node anyway, so the
+   * client's address is preserved.
+   */
   readonly isLocal: boolean;
-  /** How long the connections of a task that has left are waited for. */
+  /** Maximum time to wait for the connections of a removed task to finish. */
   readonly drainMs: number;
 }
 
-/** A version of IP, each of which the kernel has rules of its own for. */
-export interface Family {
+/** An IP version. The kernel keeps separate rules for each. */
+export interface IpFamily {
   readonly version: 4 | 6;
   readonly program: "iptables" | "ip6tables";
-  /** Address of this machine for itself. */
   readonly loopback: string;
-  /** Holds 1 when the kernel forwards packets. */
+  /** Path of the sysctl file that contains 1 if IP forwarding is enabled. */
   readonly forwarding: string;
 }
 
-export const FAMILIES: readonly Family[] = [
+export const IP_FAMILIES: readonly IpFamily[] = [
   { version: 4, program: "iptables", loopback: "127.0.0.1", forwarding: "/proc/sys/net/ipv4/ip_forward" },
   { version: 6, program: "ip6tables", loopback: "::1", forwarding: "/proc/sys/net/ipv6/conf/all/forwarding" },
 ];
 
-/** Chains of our own, so that nobody else's rules are touched. Each published port has one more, so that a change of its tasks concerns it alone. */
+/**
+ * Dedicated chains, so that other programs' rules are never modified. Each published port also has
+ * its own chain, which can be updated independently.
+ */
 export const CHAINS = {
   destination: "KVORUM-PUBLISH",
   source: "KVORUM-MASQUERADE",
@@ -37,7 +42,10 @@ export const CHAINS = {
   probe: "KVORUM-PROBE",
 } as const;
 const PORT_CHAIN = "KVORUM-PORT-";
-/** Connection marks. A `masqueraded` connection may lead to another node, and its answers have to come back through this one. */
+/**
+ * Connection marks. A `masqueraded` connection may go to another node, so its responses must return
+ * through this one.
+ */
 export const MARKS = { masqueraded: "0x4b560000/0xffff0000", local: "0x4b570000/0xffff0000", any: "0x4b560000/0xfffe0000" } as const;
 const UNREACHABLE = { 4: "-p icmp -m icmp --icmp-type 3/1", 6: "-p ipv6-icmp -m icmp6 --icmpv6-type 1/3" } as const;
 
@@ -56,13 +64,16 @@ export function isPublishChain(chain: string): boolean {
 /** Routes by the name of their chain. */
 export type PortChains = ReadonlyMap<string, KernelRoute>;
 
-/** Those with a task of that version of IP. The agent's own port takes the connections of the others, and waits for a task. */
-export function portChains(routes: readonly KernelRoute[], version: Family["version"]): PortChains {
-  const reached = routes.filter(({ backends }) => backends.some((backend) => isOf(backend, version)));
-  return new Map(reached.map((route) => [chainOf(route), route]));
+/**
+ * Returns the routes that have a backend of this IP version. The agent's listener accepts
+ * connections for the other routes and waits for a task.
+ */
+export function buildPortChains(routes: readonly KernelRoute[], version: IpFamily["version"]): PortChains {
+  const reachable = routes.filter(({ backends }) => backends.some((backend) => hasIpVersion(backend, version)));
+  return new Map(reachable.map((route) => [getPortChainName(route), route]));
 }
 
-export function chainOf({ protocol, port }: Pick<KernelRoute, "protocol" | "port">): string {
+export function getPortChainName({ protocol, port }: Pick<KernelRoute, "protocol" | "port">): string {
   return `${PORT_CHAIN}${protocol}-${port}`;
 }
 
@@ -86,40 +97,43 @@ export function resolveContainers(chains: PortChains, engineRules: readonly stri
 }
 
 /**
- * Returns the desired rules. The rules of a port take turns: the first of three takes every third
- * connection, the next every second of the rest, and the last one what remains.
+ * Returns the desired rules. Each port uses round robin: with three tasks, the first rule matches
+ * every third connection, the second matches every other remaining one, and the last matches the
+ * rest.
  */
-export function kernelRules(ports: PortChains, version: Family["version"]): RuleSet {
+export function buildKernelRules(ports: PortChains, version: IpFamily["version"]): RuleSet {
   const nat = new Map<string, readonly string[]>();
-  // Containers of this node go through the agent: a bridge does not send a packet back to where it came from.
+  // Local containers go through the agent, because a bridge does not send a packet back out of the
+  // port it arrived on.
   const dispatch = ["-i docker+ -j RETURN"];
   for (const [name, { protocol, port, backends, isLocal }] of ports) {
-    const targets = backends.filter((backend) => isOf(backend, version));
-    nat.set(name, [`-j CONNMARK --set-xmark ${isLocal ? MARKS.local : MARKS.masqueraded}`, ...turns(protocol, targets)]);
+    const targets = backends.filter((backend) => hasIpVersion(backend, version));
+    nat.set(name, [`-j CONNMARK --set-xmark ${isLocal ? MARKS.local : MARKS.masqueraded}`, ...buildRoundRobinRules(protocol, targets)]);
     dispatch.push(`-p ${protocol} -m ${protocol} --dport ${port} -j ${name}`);
   }
   nat.set(CHAINS.destination, dispatch);
   nat.set(CHAINS.source, [`-m connmark --mark ${MARKS.masqueraded} -j MASQUERADE`]);
   const filter = new Map([[CHAINS.forward, [`-m connmark --mark ${MARKS.masqueraded} -j ACCEPT`]]]);
-  // The kernel forgets a connection that a task refuses. A client that does not hear the refusal repeats its SYN, which goes to the next task.
+  // Conntrack forgets a connection that a task refuses. Dropping the rejection makes the client
+  // retransmit its SYN, which then goes to the next task.
   const retry = ["-p tcp -m tcp --tcp-flags RST RST -m conntrack --ctdir REPLY -j DROP", `${UNREACHABLE[version]} -j DROP`];
   return { chains: { nat, filter, mangle: new Map([[CHAINS.retry, retry]]) }, hooks: HOOKS };
 }
 
-function turns(protocol: KernelRoute["protocol"], backends: readonly Backend[]): readonly string[] {
+function buildRoundRobinRules(protocol: KernelRoute["protocol"], backends: readonly Backend[]): readonly string[] {
   return backends.map(({ host, port }, index) => {
     const every = backends.length - index;
-    const turn = every === 1 ? "" : ` -m statistic --mode nth --every ${every} --packet 0`;
-    return `-p ${protocol}${turn} -j DNAT --to-destination ${formatAddress(host, port)}`;
+    const match = every === 1 ? "" : ` -m statistic --mode nth --every ${every} --packet 0`;
+    return `-p ${protocol}${match} -j DNAT --to-destination ${formatAddress(host, port)}`;
   });
 }
 
-function isOf({ host }: Backend, version: Family["version"]): boolean {
+function hasIpVersion({ host }: Backend, version: IpFamily["version"]): boolean {
   return host.includes(":") === (version === 6);
 }
 
 /** Returns rules that redirect this machine's connections from one loopback port to another. */
-export function probeRules({ loopback }: Family, ports: { readonly from: number; readonly to: number }): RuleSet {
+export function buildProbeRules({ loopback }: IpFamily, ports: { readonly from: number; readonly to: number }): RuleSet {
   const target = `-m statistic --mode nth --every 1 --packet 0 -j DNAT --to-destination ${formatAddress(loopback, ports.to)}`;
   const match = `-p tcp -d ${loopback} --dport ${ports.from}`;
   const nat = new Map([[CHAINS.probe, [`${match} -j CONNMARK --set-xmark ${MARKS.local}`, `${match} ${target}`]]]);

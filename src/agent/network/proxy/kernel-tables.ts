@@ -1,20 +1,20 @@
 import { formatAddress, type Network, type Processes, parseAddress } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { Firewall, ignoreFailure, NO_RULES, runTool } from "../host/index.ts";
-import { CHAINS, type Family, isPublishChain, kernelRules, type PortChains, probeRules, resolveContainers } from "./kernel-rules.ts";
-import { PROBE_MS } from "./limits.ts";
+import { CHAINS, type IpFamily, isPublishChain, buildKernelRules, type PortChains, buildProbeRules, resolveContainers } from "./kernel-rules.ts";
+import { PROBE_TIMEOUT_MS } from "./limits.ts";
 
 /** Nothing listens on this port, so a successful connection proves that it was redirected. */
 const PROBE_PORT = 1;
 
 /** The rules of published ports for one IP version. Methods reject with `unavailable`. */
 export class KernelTables {
-  readonly family: Family;
+  readonly family: IpFamily;
   readonly #processes: Processes;
   readonly #network: Network;
   readonly #firewall: Firewall;
 
-  constructor(family: Family, { processes, network }: { readonly processes: Processes; readonly network: Network }) {
+  constructor(family: IpFamily, { processes, network }: { readonly processes: Processes; readonly network: Network }) {
     this.family = family;
     this.#processes = processes;
     this.#network = network;
@@ -25,13 +25,13 @@ export class KernelTables {
   async probe(): Promise<void> {
     const { forwarding, loopback, version, program } = this.family;
     if ((await runTool(this.#processes, ["cat", forwarding])).trim() !== "1")
-      throw new KvorumError("unavailable", `the kernel forwards no packets: set ${settingOf(forwarding)} to 1`);
+      throw new KvorumError("unavailable", `the kernel forwards no packets: set ${toSysctlName(forwarding)} to 1`);
     const firewall = new Firewall({ processes: this.#processes, program, owns: (chain) => chain === CHAINS.probe });
     const ignoreData = () => ({ onData: () => undefined, onClose: () => undefined });
     await using listener = await this.#network.listen(formatAddress(loopback, 0), ignoreData);
     try {
-      await firewall.apply(probeRules(this.family, { from: PROBE_PORT, to: parseAddress(listener.address).port }));
-      (await this.#network.connect(formatAddress(loopback, PROBE_PORT), ignoreData, PROBE_MS)).destroy();
+      await firewall.apply(buildProbeRules(this.family, { from: PROBE_PORT, to: parseAddress(listener.address).port }));
+      (await this.#network.connect(formatAddress(loopback, PROBE_PORT), ignoreData, PROBE_TIMEOUT_MS)).destroy();
     } catch (error) {
       throw error instanceof KvorumError ? new KvorumError("unavailable", `a trial with IPv${version} failed: ${error.message}`, { cause: error }) : error;
     } finally {
@@ -43,7 +43,7 @@ export class KernelTables {
   async write(chains: PortChains): Promise<{ readonly written: PortChains; readonly changed: boolean }> {
     const actual = await this.#firewall.read();
     const written = resolveContainers(chains, actual["nat"]?.get("DOCKER") ?? []);
-    return { written, changed: await this.#firewall.apply(kernelRules(written, this.family.version), actual) };
+    return { written, changed: await this.#firewall.apply(buildKernelRules(written, this.family.version), actual) };
   }
 
   /** Removes all rules, including those of a previous run. Resolves with whether there were any. */
@@ -52,7 +52,7 @@ export class KernelTables {
   }
 }
 
-/** As `sysctl` names it. */
-function settingOf(path: string): string {
+/** Converts a `/proc/sys` path to its sysctl name. */
+function toSysctlName(path: string): string {
   return path.replace("/proc/sys/", "").replaceAll("/", ".");
 }

@@ -1,49 +1,78 @@
-/** How long a connection to a task may take to open before another task is tried. Within a datacenter it takes a millisecond; a lost packet costs one second. */
-export const CONNECT_MS = 1_500;
-/** How long a client is kept waiting while no task can be reached: an update that stops one task before it starts the next takes some seconds. */
-export const PATIENCE_MS = 10_000;
-/** Pause after all tasks have failed once, before they are tried anew. */
-export const TRY_AGAIN_MS = 100;
-/** A task that could not be reached is tried last for so long. */
-export const AVOID_MS = 2_000;
-/** Connections that one agent relays at a time: each takes two of the process's files and some 10 KB. */
-export const maxRelays = 16_384;
-/** Connections that may wait for being accepted, for each port. The kernel has a limit of its own. */
+/**
+ * Timeout for connecting to a task before trying another one. Connecting takes about 1 ms within a
+ * datacenter, and a lost packet adds 1 s.
+ */
+export const CONNECT_TIMEOUT_MS = 1_500;
+/**
+ * How long a client waits while no task is reachable. A stop-first update leaves a gap of a few
+ * seconds.
+ */
+export const BACKEND_WAIT_TIMEOUT_MS = 10_000;
+/** Delay before retrying after every task has failed once. */
+export const BACKEND_RETRY_DELAY_MS = 100;
+/** How long an unreachable task is tried last. */
+export const FAILED_BACKEND_PENALTY_MS = 2_000;
+/**
+ * Maximum number of concurrent proxied connections per agent. Each uses two file descriptors and
+ * about 10 KB.
+ */
+export const MAX_RELAYS = 16_384;
+/** Listen backlog of each port. The kernel applies its own limit as well. */
 export const ACCEPT_BACKLOG = 4_096;
-/** How often what was counted of bytes gets into the metrics: an entry for each piece costs as much as passing it on. */
-export const COUNT_MS = 100;
-/** A connection over which nothing has moved for so long, and whose client waits for nothing, is idle: its task may stop. */
-export const QUIET_MS = 200;
-/** How long a question for changes waits on the leader; shorter while the leader has to hear that tasks are idle, or that ports are open. */
+/**
+ * Interval for flushing byte counts to the metrics. Updating them for every chunk would cost as
+ * much as forwarding it.
+ */
+export const BYTE_COUNT_FLUSH_MS = 100;
+/**
+ * A connection is idle after this long without traffic, unless its client is waiting for a
+ * response. Idle connections do not keep a task from stopping.
+ */
+export const CONNECTION_IDLE_MS = 200;
+/**
+ * Wait times of the blocking query for routing changes. The shorter ones apply while the agent has
+ * yet to report that tasks have drained or that ports are open.
+ */
 export const FOLLOW_MS = 10_000;
 export const FOLLOW_BUSY_MS = 50;
 export const FOLLOW_CLOSED_MS = 1_000;
 /**
- * After changes the next question waits this many times as long as it took to take them in, and no longer than the second number of milliseconds: while thousands of
- * tasks of a service come up, each set of changes costs as much as the service has tasks.
+ * After applying changes, the next query is delayed by this multiple of the time they took to
+ * apply, up to `FOLLOW_REST_MAX_MS`. This limits CPU use while thousands of tasks start, because
+ * each update costs time proportional to the service's task count.
  */
 export const FOLLOW_REST = 30;
 export const FOLLOW_REST_MAX_MS = 100;
-/** An agent that starts waits so long for a server before it goes by what it last knew: other tasks may have the ports by now. */
-export const REMEMBER_MS = 2_000;
-/** What is known is written down so long after a change, with what has changed meanwhile. */
-export const SAVE_MS = 5_000;
-/** Pause before the leader is asked again after a failure, doubling up to the second figure. */
+/**
+ * How long a starting agent waits for a server before it uses its saved routing table. The saved
+ * ports may belong to other tasks by now.
+ */
+export const SAVED_TABLE_FALLBACK_MS = 2_000;
+/**
+ * Delay before saving the routing table after a change. Changes made in the meantime are included.
+ */
+export const SAVE_DELAY_MS = 5_000;
+/** Initial retry delay after a failed request to the leader. It doubles up to `RETRY_MAX_MS`. */
 export const RETRY_MIN_MS = 100;
 export const RETRY_MAX_MS = 2_000;
-/** A port that another program has is tried again so often. */
-export const LISTEN_AGAIN_MS = 5_000;
-/** How long a task that is to stop may go on answering when its service says nothing. As long as it may take to stop afterwards. */
-export const DRAIN_MS = 10_000;
-/** A client of a UDP port that is silent for so long is forgotten: its next datagram may go to another task. */
+/** Retry interval for listening on a port that another program is using. */
+export const LISTEN_RETRY_MS = 5_000;
+/** Default drain timeout for a stopping task. It equals the default stop grace period. */
+export const DEFAULT_DRAIN_MS = 10_000;
+/** Idle timeout of a UDP session. The client's next datagram may then go to another task. */
 export const UDP_IDLE_MS = 60_000;
-/** Clients of one UDP port at a time: each takes one of the process's files. */
-export const maxUdpClients = 4_096;
-/** Datagrams of a new client that wait for its way to the task, which is open within a turn of the event loop. */
-export const maxUdpWaiting = 16;
-/** Pause between two looks at the kernel's connections while a task drains. */
-export const FLOWS_AGAIN_MS = 200;
-/** Without `conntrack` the kernel's connections cannot be seen. A task that gets no new ones may go on answering for so long before it is stopped. */
+/** Maximum number of concurrent clients per UDP port. Each uses one file descriptor. */
+export const MAX_UDP_CLIENTS = 4_096;
+/**
+ * Maximum number of datagrams queued for a new client while its upstream socket opens, which takes
+ * one event-loop tick.
+ */
+export const MAX_PENDING_DATAGRAMS = 16;
+/** Interval for polling conntrack while a task drains. */
+export const CONNTRACK_POLL_MS = 200;
+/**
+ * Fixed drain period for when `conntrack` is missing and the kernel's connections cannot be listed.
+ */
 export const KERNEL_DRAIN_MS = 2_000;
-/** A connection of this machine to itself, on trial. */
-export const PROBE_MS = 2_000;
+/** Timeout of the loopback connection that tests kernel forwarding. */
+export const PROBE_TIMEOUT_MS = 2_000;

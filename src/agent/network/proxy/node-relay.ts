@@ -1,34 +1,34 @@
 import { connect, createServer, type Server, type Socket } from "node:net";
 import { type Clock, formatAddress, type HostPort, keepAlive } from "../../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
-import { ACCEPT_BACKLOG, CONNECT_MS, QUIET_MS } from "./limits.ts";
-import type { Ends } from "./proxy-header.ts";
-import type { Relay, RelayCounts, RelayPort, RelayPortOptions } from "./relay.ts";
+import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
+import { ACCEPT_BACKLOG, CONNECT_TIMEOUT_MS, CONNECTION_IDLE_MS } from "./limits.ts";
+import type { ConnectionEndpoints } from "./proxy-header.ts";
+import type { Relay, RelayCounts, RelayListener, RelayListenerOptions } from "./relay.ts";
 
-export interface NodeRelayOptions extends RelayPortOptions {
+export interface NodeRelayOptions extends RelayListenerOptions {
   readonly clock: Clock;
 }
 
 /** Listens on a published TCP port and creates a relay for each connection. */
-export class NodePort implements RelayPort {
+export class NodePort implements RelayListener {
   readonly #server: Server;
 
   private constructor(options: NodeRelayOptions) {
     this.#server = createServer({ allowHalfOpen: true, pauseOnConnect: true, noDelay: true }, (client) => options.onClient(new NodeRelay(client, options)));
   }
 
-  /** Rejects with `unavailable` when the port is taken. */
+  /** Rejects with `unavailable` if the port is in use. */
   static async open({ host, port }: HostPort, options: NodeRelayOptions): Promise<NodePort> {
     const opened = new NodePort(options);
     const server = opened.#server;
     await new Promise<void>((resolve, reject) => {
       server.once("error", (error) => {
-        reject(new KvorumError("unavailable", `Cannot listen on ${formatAddress(host, port)}: ${messageOf(error)}`, { cause: error }));
+        reject(new KvorumError("unavailable", `Cannot listen on ${formatAddress(host, port)}: ${getErrorMessage(error)}`, { cause: error }));
       });
       server.listen({ host, port, backlog: ACCEPT_BACKLOG }, resolve);
     });
     server.removeAllListeners("error");
-    server.on("error", () => undefined); // an accept that failed concerns one client, who sees it
+    server.on("error", () => undefined); // a failed accept affects only that client
     return opened;
   }
 
@@ -46,17 +46,17 @@ class NodeRelay implements Relay {
   readonly #clock: Clock;
   readonly #client: Socket;
   #task: Socket | undefined;
-  #asked = false;
-  #movedAt = 0;
+  #awaitingResponse = false;
+  #lastActivityAt = 0;
 
   constructor(client: Socket, { clock, onClosed }: NodeRelayOptions) {
     this.#clock = clock;
     this.#client = client;
-    client.on("error", () => undefined); // its end is what counts
+    client.on("error", () => undefined); // handled by the close event
     client.once("close", () => onClosed(this));
   }
 
-  get ends(): Ends {
+  get ends(): ConnectionEndpoints {
     const { remoteAddress = "", remotePort = 0, localAddress = "", localPort = 0 } = this.#client;
     return { from: { host: remoteAddress, port: remotePort }, to: { host: localAddress, port: localPort } };
   }
@@ -66,26 +66,26 @@ class NodeRelay implements Relay {
   }
 
   get isBusy(): boolean {
-    return this.#asked || this.#clock.now() - this.#movedAt < QUIET_MS;
+    return this.#awaitingResponse || this.#clock.now() - this.#lastActivityAt < CONNECTION_IDLE_MS;
   }
 
   async join(to: HostPort, { first, counts }: { readonly first: Buffer | undefined; readonly counts: RelayCounts }): Promise<boolean> {
-    this.#movedAt = this.#clock.now(); // the task is about to be asked
+    this.#lastActivityAt = this.#clock.now(); // count the relay as busy while it connects
     const task = await this.#connect(to);
     if (task === undefined || this.#client.destroyed) {
       task?.destroy();
       return false;
     }
     this.#task = task;
-    this.#movedAt = this.#clock.now();
+    this.#lastActivityAt = this.#clock.now();
     if (first !== undefined) task.write(first);
     keepAlive(this.#client);
-    pass(this.#client, task, (count) => {
-      this.#moved({ asked: true });
+    pipeSocket(this.#client, task, (count) => {
+      this.#recordActivity({ asked: true });
       counts.received(count);
     });
-    pass(task, this.#client, (count) => {
-      this.#moved({ asked: false });
+    pipeSocket(task, this.#client, (count) => {
+      this.#recordActivity({ asked: false });
       counts.sent(count);
     });
     this.#client.resume();
@@ -97,24 +97,24 @@ class NodeRelay implements Relay {
     this.#task?.destroy();
   }
 
-  #moved({ asked }: { readonly asked: boolean }): void {
-    this.#asked = asked;
-    this.#movedAt = this.#clock.now();
+  #recordActivity({ asked }: { readonly asked: boolean }): void {
+    this.#awaitingResponse = asked;
+    this.#lastActivityAt = this.#clock.now();
   }
 
-  /** `undefined`: it does not answer. */
+  /** Connects to a task. Resolves with `undefined` on failure or timeout. */
   #connect({ host, port }: HostPort): Promise<Socket | undefined> {
     return new Promise((resolve) => {
       const socket = connect({ host, port, allowHalfOpen: true, noDelay: true });
-      const late = this.#clock.after(CONNECT_MS, () => socket.destroy());
-      socket.on("error", () => undefined); // told by its close
+      const timeout = this.#clock.after(CONNECT_TIMEOUT_MS, () => socket.destroy());
+      socket.on("error", () => undefined); // handled by the close event
       const failed = (): void => {
-        late[Symbol.dispose]();
+        timeout[Symbol.dispose]();
         resolve(undefined);
       };
       socket.once("close", failed);
       socket.once("connect", () => {
-        late[Symbol.dispose]();
+        timeout[Symbol.dispose]();
         socket.off("close", failed);
         keepAlive(socket);
         resolve(socket);
@@ -123,9 +123,9 @@ class NodeRelay implements Relay {
   }
 }
 
-function pass(from: Socket, to: Socket, moved: (count: number) => void): void {
+function pipeSocket(from: Socket, to: Socket, onBytes: (count: number) => void): void {
   from.on("data", (bytes: Buffer) => {
-    moved(bytes.length);
+    onBytes(bytes.length);
     if (!to.write(bytes)) from.pause();
   });
   to.on("drain", () => from.resume());

@@ -3,10 +3,13 @@ import { type Pass, Reconciler } from "../host/index.ts";
 import { KernelPath, type KernelPathOptions } from "./kernel-path.ts";
 import type { KernelRoute } from "./kernel-rules.ts";
 
-/** The setting `publish_path`: who forwards connections from published ports to tasks. */
+/**
+ * The `publish_path` setting, which selects whether the agent or the kernel forwards published
+ * ports.
+ */
 export type TrafficPath = "auto" | "agent" | "kernel";
 
-export interface PathChoiceOptions extends KernelPathOptions {
+export interface ForwardingPathSelectorOptions extends KernelPathOptions {
   readonly path: TrafficPath;
   /** Leaves the rules in place when the agent stops, so that connections survive a restart. */
   readonly keepRules: boolean;
@@ -16,35 +19,41 @@ export interface PathChoiceOptions extends KernelPathOptions {
  * Decides which published ports the kernel forwards; the agent relays the others. `auto` gives the kernel the ports that lead only to tasks of this node, since that keeps
  * the client's address. Other ports stay with the agent, which retries at once and counts connections.
  */
-export class PathChoice implements AsyncDisposable {
-  readonly #options: PathChoiceOptions;
+export class ForwardingPathSelector implements AsyncDisposable {
+  readonly #options: ForwardingPathSelectorOptions;
   readonly #reconciler: Reconciler;
   #kernel: KernelPath | undefined;
-  /** The kernel's share of the routes. Until it is known, the rules of a previous run stay. */
+  /**
+   * The routes that the kernel should forward. Until they are known, the rules of a previous run
+   * stay.
+   */
   #routes: readonly KernelRoute[] | undefined;
   /** Why the kernel path could not be opened at the last attempt. */
   #unavailable: string | undefined;
   #leftoversRemoved = false;
 
-  constructor(options: PathChoiceOptions) {
+  constructor(options: ForwardingPathSelectorOptions) {
     this.#options = options;
     const { clock, logger } = options;
     this.#reconciler = new Reconciler({ clock, logger, subject: "the rules for published ports", reconcile: (pass) => this.#reconcile(pass) });
   }
 
-  /** Tasks that the kernel sends no new connections, and that may still be answering. */
+  /** IDs of tasks that the kernel path is still draining. */
   get busy(): readonly string[] {
     return this.#kernel?.busy ?? [];
   }
 
-  /** Who forwards the ports of a service without labels. */
-  async usual(): Promise<"agent" | "kernel"> {
+  /** Returns the forwarding path for a service without labels. */
+  async getDefaultPath(): Promise<"agent" | "kernel"> {
     if (this.#options.path !== "kernel") return "agent";
     if (this.#kernel === undefined) await this.#reconciler.request();
     return this.#kernel === undefined ? "agent" : "kernel";
   }
 
-  /** Resolves when the kernel has its share of the routes. It is first tried out when a port needs it. */
+  /**
+   * Resolves once the kernel's routes are written. The kernel path is probed when a port first
+   * needs it.
+   */
   update(routes: (only: "all" | "local") => readonly KernelRoute[]): Promise<void> {
     const { path } = this.#options;
     this.#routes = path === "agent" ? [] : routes(path === "kernel" ? "all" : "local");

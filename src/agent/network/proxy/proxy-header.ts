@@ -2,7 +2,7 @@ import { isIPv4, isIPv6 } from "node:net";
 
 export type ProxyProtocol = "v1" | "v2";
 
-export interface Ends {
+export interface ConnectionEndpoints {
   readonly from: { readonly host: string; readonly port: number };
   readonly to: { readonly host: string; readonly port: number };
 }
@@ -12,17 +12,20 @@ const VERSION_2_PROXY = 0x21;
 const TCP_OVER_IPV4 = 0x11;
 const TCP_OVER_IPV6 = 0x21;
 
-/** What a task hears before the client's first byte: who the client is (HAProxy, The PROXY protocol, versions 1 and 2). */
-export function proxyHeader(version: ProxyProtocol, ends: Ends): Buffer {
-  const [from, to] = [plain(ends.from.host), plain(ends.to.host)];
-  const four = isIPv4(from) && isIPv4(to);
-  if (version === "v1") return Buffer.from(`PROXY ${four ? "TCP4" : "TCP6"} ${from} ${to} ${ends.from.port} ${ends.to.port}\r\n`, "latin1");
-  const addresses = [from, to].map((host) => (four ? Buffer.from(host.split(".").map(Number)) : ipv6Bytes(host)));
+/**
+ * Builds the header that tells a task the client's address (HAProxy PROXY protocol, versions 1 and
+ * 2). It is sent before the client's first byte.
+ */
+export function buildProxyHeader(version: ProxyProtocol, ends: ConnectionEndpoints): Buffer {
+  const [from, to] = [normalizeHost(ends.from.host), normalizeHost(ends.to.host)];
+  const isIpv4Pair = isIPv4(from) && isIPv4(to);
+  if (version === "v1") return Buffer.from(`PROXY ${isIpv4Pair ? "TCP4" : "TCP6"} ${from} ${to} ${ends.from.port} ${ends.to.port}\r\n`, "latin1");
+  const addresses = [from, to].map((host) => (isIpv4Pair ? Buffer.from(host.split(".").map(Number)) : ipv6Bytes(host)));
   const ports = Buffer.alloc(4);
   ports.writeUInt16BE(ends.from.port, 0);
   ports.writeUInt16BE(ends.to.port, 2);
   const body = Buffer.concat([...addresses, ports]);
-  const head = Buffer.from([VERSION_2_PROXY, four ? TCP_OVER_IPV4 : TCP_OVER_IPV6, 0, body.length]);
+  const head = Buffer.from([VERSION_2_PROXY, isIpv4Pair ? TCP_OVER_IPV4 : TCP_OVER_IPV6, 0, body.length]);
   return Buffer.concat([SIGNATURE, head, body]);
 }
 
@@ -30,7 +33,7 @@ export function proxyHeader(version: ProxyProtocol, ends: Ends): Buffer {
  * Returns an address as the protocol requires it: without the zone of a link-local address, and
  * with an IPv4-mapped address such as `::ffff:10.0.0.1` as IPv4.
  */
-function plain(host: string): string {
+function normalizeHost(host: string): string {
   const mapped = /^::ffff:([\d.]+)$/i.exec(host)?.[1];
   return mapped ?? host.replace(/%.*$/, "");
 }

@@ -1,7 +1,7 @@
 import type { HostPort } from "../../../lib/platform/index.ts";
-import type { Ends } from "./proxy-header.ts";
+import type { ConnectionEndpoints } from "./proxy-header.ts";
 
-/** What a relay counts. */
+/** Byte counters of a relay. */
 export interface RelayCounts {
   /** Bytes from the client to the task. */
   received(bytes: number): void;
@@ -9,29 +9,33 @@ export interface RelayCounts {
 }
 
 /**
- * A client's connection, and after `join` the one to a task. Bytes go both ways, each side no faster than the other reads, and each may finish speaking before the
- * other. A connection that breaks breaks the other.
+ * A client connection and, after `join`, its connection to a task. Data flows in both directions
+ * with backpressure, and half-close is supported. If either connection fails, the other is reset.
  */
 export interface Relay {
   /** Addresses of the client's connection. */
-  readonly ends: Ends;
-  /** The client has gone. */
+  readonly ends: ConnectionEndpoints;
+  /** Whether the client has disconnected. */
   readonly isClosed: boolean;
-  /** Whether the client waits for an answer, or is getting one: its last word was not followed by silence of the task. */
+  /** Whether the client is waiting for a response or still receiving one. */
   readonly isBusy: boolean;
-  /** `false`: the task does not take the connection. Nothing has been read of the client, so another one can be tried. `first` is what the task hears first. */
+  /**
+   * Connects to a task and sends `first` before any client data. Resolves with `false` if the task
+   * does not accept. No client data has been read at that point, so the caller can try another
+   * task.
+   */
   join(task: HostPort, options: { readonly first: Buffer | undefined; readonly counts: RelayCounts }): Promise<boolean>;
-  /** Breaks off. */
+  /** Aborts both connections. */
   reset(): void;
 }
 
-/** An open port, and who hears of its clients. */
-export interface RelayPort extends Disposable {
+/** A listening port that creates a relay for each client. */
+export interface RelayListener extends Disposable {
   readonly address: string;
 }
 
-export interface RelayPortOptions {
+export interface RelayListenerOptions {
   readonly onClient: (relay: Relay) => void;
-  /** The client's connection has ended, and that to the task. */
+  /** Called after the client and task connections have closed. */
   readonly onClosed: (relay: Relay) => void;
 }

@@ -1,23 +1,23 @@
-import { maxRelays } from "./limits.ts";
+import { MAX_RELAYS } from "./limits.ts";
 import type { Relay } from "./relay.ts";
 
-/** The connections that this agent relays now, and their tasks. */
+/** Tracks the connections that this agent is proxying, and their tasks. */
 export class Relays {
-  /** With the task of each; `undefined`: it has none yet. */
+  /** Task ID of each relay, or `undefined` if no task is assigned yet. */
   readonly #tasks = new Map<Relay, string | undefined>();
   readonly #byTask = new Map<string, Set<Relay>>();
 
-  /** `false`: there is no room for another. */
+  /** Registers a relay. Returns `false` if the connection limit is reached. */
   add(relay: Relay): boolean {
-    if (this.#tasks.size >= maxRelays) return false;
+    if (this.#tasks.size >= MAX_RELAYS) return false;
     this.#tasks.set(relay, undefined);
     return true;
   }
 
-  /** From now on this task answers it, if it takes the connection. */
-  lead(relay: Relay, taskId: string): void {
+  /** Assigns a relay to the task that it is about to connect to. */
+  assign(relay: Relay, taskId: string): void {
     if (!this.#tasks.has(relay)) return;
-    this.#leave(relay);
+    this.#unassign(relay);
     this.#tasks.set(relay, taskId);
     const relays = this.#byTask.get(taskId);
     if (relays === undefined) this.#byTask.set(taskId, new Set([relay]));
@@ -25,15 +25,15 @@ export class Relays {
   }
 
   remove(relay: Relay): void {
-    this.#leave(relay);
+    this.#unassign(relay);
     this.#tasks.delete(relay);
   }
 
-  /** Tasks that still answer somebody, among those that get no new connections. */
-  busy(isReached: (taskId: string) => boolean): readonly string[] {
+  /** Returns the tasks that no longer receive new connections but still have busy ones. */
+  busy(isRouted: (taskId: string) => boolean): readonly string[] {
     const busy: string[] = [];
     for (const [taskId, relays] of this.#byTask) {
-      if (!isReached(taskId) && [...relays].some((relay) => relay.isBusy)) busy.push(taskId);
+      if (!isRouted(taskId) && [...relays].some((relay) => relay.isBusy)) busy.push(taskId);
     }
     return busy;
   }
@@ -42,7 +42,7 @@ export class Relays {
     for (const relay of [...this.#tasks.keys()]) relay.reset();
   }
 
-  #leave(relay: Relay): void {
+  #unassign(relay: Relay): void {
     const taskId = this.#tasks.get(relay);
     const relays = taskId === undefined ? undefined : this.#byTask.get(taskId);
     if (taskId === undefined || relays === undefined) return;

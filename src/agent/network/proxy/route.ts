@@ -1,11 +1,11 @@
 import type { Balancer } from "./balancer.ts";
-import type { TrafficMeters } from "./meters.ts";
+import type { TrafficMeters } from "./metrics.ts";
 import type { ProxyProtocol } from "./proxy-header.ts";
 
-/** What a published port leads to. It changes while the port is open. */
+/** The backends and settings of a published port. They can change while the port is open. */
 export interface Route {
   readonly balancer: Balancer;
   readonly meters: TrafficMeters;
-  /** `undefined`: tasks are not told who the client is. */
+  /** If `undefined`, no PROXY protocol header is sent. */
   proxyProtocol: ProxyProtocol | undefined;
 }

@@ -1,21 +1,21 @@
 import { crc32 } from "node:zlib";
 import type { Clock, Files, Logger } from "../../../lib/platform/index.ts";
-import { passBugs } from "../../../lib/util/assert.ts";
-import { inBackground } from "../../../lib/util/background.ts";
-import { messageOf } from "../../../lib/util/errors.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { runInBackground } from "../../../lib/util/background.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { TrafficService } from "../../../model/index.ts";
-import { SAVE_MS } from "./limits.ts";
+import { SAVE_DELAY_MS } from "./limits.ts";
 
 export interface SavedTableOptions {
   readonly clock: Clock;
   readonly files: Files;
   readonly logger: Logger;
-  /** Empty: nothing is kept. */
+  /** Path of the file, or empty to disable saving. */
   readonly file: string;
 }
 
-/** What a node last knew. */
-export interface Known {
+/** The routing state that a node last received. */
+export interface RoutingSnapshot {
   readonly nodeId: string;
   readonly services: readonly TrafficService[];
 }
@@ -23,85 +23,87 @@ export interface Known {
 const VERSION = 1;
 
 /** The first line of the file. Each other line is a service. */
-interface Head extends Omit<Known, "services"> {
+interface FileHeader extends Omit<RoutingSnapshot, "services"> {
   readonly version: typeof VERSION;
-  /** CRC-32 of all that follows. */
+  /** CRC-32 of the rest of the file. */
   readonly checksum: number;
 }
 
-/** Keeps where tasks are for an agent that starts while no server can be asked. */
+/** Persists the routing table, so that an agent can start while no server is reachable. */
 export class SavedTable {
-  readonly #with: SavedTableOptions;
-  /** Most services are the same each time. */
+  readonly #options: SavedTableOptions;
+  /** Cache of encoded services, since most do not change between saves. */
   readonly #lines = new WeakMap<TrafficService, Buffer>();
-  #next: (() => Known) | undefined;
-  #armed: Disposable | undefined;
+  #next: (() => RoutingSnapshot) | undefined;
+  #timer: Disposable | undefined;
   #writing: Promise<void> = Promise.resolve();
 
   constructor(options: SavedTableOptions) {
-    this.#with = options;
+    this.#options = options;
   }
 
-  /** `undefined`: there is nothing, or nothing whole. */
-  async read(): Promise<Known | undefined> {
-    const { file, files, logger } = this.#with;
+  /** Returns the saved table, or `undefined` if the file is missing or corrupt. */
+  async read(): Promise<RoutingSnapshot | undefined> {
+    const { file, files, logger } = this.#options;
     if (file === "") return undefined;
     try {
       const bytes = await files.read(file);
       return bytes && decode(bytes);
     } catch (error) {
-      passBugs(error);
-      logger.warn("Cannot read where tasks were; waiting for a server", { file, error: messageOf(error) });
+      crashOnBug(error);
+      logger.warn("Failed to read the saved routing table; waiting for a server", { file, error: getErrorMessage(error) });
       return undefined;
     }
   }
 
-  /** Writes what `known` gives in some seconds, or at the end. */
-  save(known: () => Known): void {
-    const { clock, file } = this.#with;
+  /** Schedules a write of the snapshot. It happens after a few seconds or on `flush`. */
+  save(getSnapshot: () => RoutingSnapshot): void {
+    const { clock, file } = this.#options;
     if (file === "") return;
-    this.#next = known;
-    this.#armed ??= clock.after(SAVE_MS, () => inBackground(this.flush(), () => undefined));
+    this.#next = getSnapshot;
+    this.#timer ??= clock.after(SAVE_DELAY_MS, () => runInBackground(this.flush(), () => undefined));
   }
 
-  /** Does not reject: the agent goes on without the file. */
+  /**
+   * Writes any pending snapshot. Errors are logged instead of thrown, because the file is optional.
+   */
   async flush(): Promise<void> {
-    const { file, files, logger } = this.#with;
-    this.#armed?.[Symbol.dispose]();
-    this.#armed = undefined;
-    const known = this.#next;
+    const { file, files, logger } = this.#options;
+    this.#timer?.[Symbol.dispose]();
+    this.#timer = undefined;
+    const getSnapshot = this.#next;
     this.#next = undefined;
-    if (known !== undefined) {
-      const bytes = this.#encode(known());
+    if (getSnapshot !== undefined) {
+      const bytes = this.#encode(getSnapshot());
       this.#writing = this.#writing
         .then(() => files.replace(file, bytes))
         .catch((error: unknown) => {
-          passBugs(error);
-          logger.warn("Cannot write down where tasks are", { file, error: messageOf(error) });
+          crashOnBug(error);
+          logger.warn("Failed to save the routing table", { file, error: getErrorMessage(error) });
         });
     }
     await this.#writing;
   }
 
-  #encode({ services, ...rest }: Known): Buffer {
-    const body = Buffer.concat(services.map((service) => this.#lineOf(service)));
-    const head: Head = { version: VERSION, ...rest, checksum: crc32(body) };
-    return Buffer.concat([Buffer.from(`${JSON.stringify(head)}\n`), body]);
+  #encode({ services, ...rest }: RoutingSnapshot): Buffer {
+    const body = Buffer.concat(services.map((service) => this.#encodeService(service)));
+    const header: FileHeader = { version: VERSION, ...rest, checksum: crc32(body) };
+    return Buffer.concat([Buffer.from(`${JSON.stringify(header)}\n`), body]);
   }
 
-  #lineOf(service: TrafficService): Buffer {
+  #encodeService(service: TrafficService): Buffer {
     const line = this.#lines.get(service) ?? Buffer.from(`${JSON.stringify(service)}\n`);
     this.#lines.set(service, line);
     return line;
   }
 }
 
-function decode(bytes: Buffer): Known {
+function decode(bytes: Buffer): RoutingSnapshot {
   const end = bytes.indexOf("\n");
-  const head: Partial<Head> = JSON.parse(bytes.toString("utf8", 0, end));
-  if (head.version !== VERSION) throw new Error(`version ${head.version} is not ${VERSION}`);
+  const header: Partial<FileHeader> = JSON.parse(bytes.toString("utf8", 0, end));
+  if (header.version !== VERSION) throw new Error(`version ${header.version} is not ${VERSION}`);
   const body = bytes.subarray(end + 1);
-  if (crc32(body) !== head.checksum) throw new Error("its checksum is wrong");
+  if (crc32(body) !== header.checksum) throw new Error("its checksum is wrong");
   const services = body.toString("utf8").split("\n").slice(0, -1);
-  return { nodeId: head.nodeId ?? "", services: services.map((line): TrafficService => JSON.parse(line)) };
+  return { nodeId: header.nodeId ?? "", services: services.map((line): TrafficService => JSON.parse(line)) };
 }

@@ -1,60 +1,70 @@
 import { isIPv4 } from "node:net";
 import { containsAddress, parseSubnet } from "../../../lib/util/subnet.ts";
 import type { NetworkRow, TrafficService, TrafficTask } from "../../../model/index.ts";
-import type { VirtualAddresses } from "./ports.ts";
-import { taskChanges } from "./task-changes.ts";
+import type { VirtualAddresses } from "./interfaces.ts";
+import { diffTasks } from "./task-changes.ts";
 
-/** Before the name of a service: the addresses of its tasks, not that of the service. */
-const TASKS = "tasks.";
+/** Name prefix that resolves to a service's task addresses instead of its virtual IP. */
+const TASKS_PREFIX = "tasks.";
 
 /**
- * What containers find under the names of services, of their tasks, and under aliases: addresses on the networks that both sides have. A service has one of its own,
- * unless it wants none or this node cannot balance: then its name gives all its tasks.
- * Containers that are no tasks are found by their own names.
+ * Resolves service names, task names and aliases for containers, returning addresses on the
+ * networks that the client shares with the target. A service name resolves to its virtual IP, or to
+ * all its tasks if it has none or this node cannot load-balance. Standalone containers resolve by
+ * their own names.
  */
 export class ServiceNames {
   readonly #virtualAddresses: Pick<VirtualAddresses, "work"> | undefined;
   readonly #services = new Map<string, TrafficService>();
-  /** Ids of services, by each name that leads to one of them, with how many times the service and its tasks have that name. */
+  /**
+   * Maps each name to the IDs of the services that use it, with a reference count across the
+   * service and its tasks.
+   */
   readonly #byName = new Map<string, Map<string, number>>();
-  /** Networks of the containers of this node, by each of their addresses. */
+  /** Network IDs of each local container, keyed by each of its addresses. */
   #clients: ReadonlyMap<string, readonly string[]> = new Map();
-  /** Containers that are no tasks, by each of their names; addresses with prefix lengths. */
+  /** Standalone containers by name. Addresses include prefix lengths. */
   #attached: ReadonlyMap<string, readonly { readonly networkId: string; readonly address: string }[]> = new Map();
-  /** The network and address of each of those, also before it has names. */
+  /** Network ID and address of each standalone container, including those without names yet. */
   #attachedAddresses: readonly (readonly [string, string])[] = [];
-  /** An address on each network, with its prefix length. */
+  /** One address with its prefix length per network, used to identify the subnet. */
   readonly #subnets = new Map<string, string>();
 
   constructor(virtualAddresses?: Pick<VirtualAddresses, "work">) {
     this.#virtualAddresses = virtualAddresses;
   }
 
-  /** `undefined`: the service is gone. */
+  /** Updates a service, or removes it if `service` is `undefined`. */
   update(id: string, service: TrafficService | undefined): void {
     const before = this.#services.get(id);
-    // One that is on no network is found by nobody.
+    // A service without networks cannot be resolved by any container.
     const after = service !== undefined && isOnNetworks(service) ? service : undefined;
-    const { removed, added } = taskChanges(before, after);
-    for (const name of namesOf(before, removed)) this.#count(name, id, -1);
-    for (const name of namesOf(after, added)) this.#count(name, id, 1);
+    const { removed, added } = diffTasks(before, after);
+    for (const name of listNames(before, removed)) this.#count(name, id, -1);
+    for (const name of listNames(after, added)) this.#count(name, id, 1);
     if (after === undefined) this.#services.delete(id);
     else this.#services.set(id, after);
     for (const { networkId, address } of after?.virtualIps ?? []) this.#subnets.set(networkId, address);
     for (const { networks } of added) for (const { networkId, addresses } of networks) for (const address of addresses) this.#subnets.set(networkId, address);
   }
 
-  /** The tasks of this node, running or not: a container may look for others before it is healthy itself. */
+  /**
+   * Sets this node's tasks, whether running or not. A container may resolve names before it is
+   * healthy.
+   */
   set clients(tasks: readonly Pick<TrafficTask, "networks">[]) {
     this.#clients = new Map(
       tasks.flatMap(({ networks }) => {
         const ids = networks.map(({ networkId }) => networkId);
-        return networks.flatMap(({ addresses }) => addresses.map((address) => [bare(address), ids] as const));
+        return networks.flatMap(({ addresses }) => addresses.map((address) => [stripPrefixLength(address), ids] as const));
       }),
     );
   }
 
-  /** Those that containers of this node are on, with the containers of all nodes that are no tasks. */
+  /**
+   * Sets the networks that local containers are attached to, including their standalone containers
+   * on all nodes.
+   */
   set networks(networks: readonly Pick<NetworkRow, "id" | "containers">[]) {
     const attached = new Map<string, { readonly networkId: string; readonly address: string }[]>();
     for (const { id, containers = [] } of networks) {
@@ -71,24 +81,27 @@ export class ServiceNames {
     this.#subnets.clear();
   }
 
-  /** Addresses that a name has for the container at `address`; `undefined`: it is no name of the cluster, or not for this container. */
+  /**
+   * Resolves a name for the container at `address`. Returns `undefined` if the name is unknown or
+   * not visible to that container.
+   */
   find(name: string, address: string): readonly string[] | undefined {
-    const asked = name.toLowerCase();
-    const ofTasks = asked.startsWith(TASKS);
-    const plain = ofTasks ? asked.slice(TASKS.length) : asked;
+    const query = name.toLowerCase();
+    const wantsTasks = query.startsWith(TASKS_PREFIX);
+    const plain = wantsTasks ? query.slice(TASKS_PREFIX.length) : query;
     const ids = this.#byName.get(plain);
-    const attached = this.#attached.get(asked);
+    const attached = this.#attached.get(query);
     if (ids === undefined && attached === undefined) return undefined;
-    const networks = this.#clients.get(address) ?? this.#networksAround(address);
-    const found = new Set((attached ?? []).filter(({ networkId }) => networks.includes(networkId)).map((one) => bare(one.address)));
+    const networks = this.#clients.get(address) ?? this.#findNetworksContaining(address);
+    const found = new Set((attached ?? []).filter(({ networkId }) => networks.includes(networkId)).map((one) => stripPrefixLength(one.address)));
     let isKnown = found.size > 0;
     for (const id of ids?.keys() ?? []) {
       const service = this.#services.get(id);
-      if (service === undefined || !networksOf(service).some((network) => networks.includes(network))) continue;
+      if (service === undefined || !listNetworkIds(service).some((network) => networks.includes(network))) continue;
       isKnown = true;
-      const meant = { networks, name: plain, isService: service.name.toLowerCase() === plain };
-      const own = ofTasks || this.#virtualAddresses?.work !== true ? [] : virtualAddressesOf(service, meant);
-      for (const one of own.length > 0 ? own : service.tasks.flatMap((task) => addressesOf(task, meant))) found.add(one);
+      const nameQuery = { networks, name: plain, isService: service.name.toLowerCase() === plain };
+      const own = wantsTasks || this.#virtualAddresses?.work !== true ? [] : matchVirtualIps(service, nameQuery);
+      for (const one of own.length > 0 ? own : service.tasks.flatMap((task) => matchTaskAddresses(task, nameQuery))) found.add(one);
     }
     return isKnown ? [...found] : undefined;
   }
@@ -102,14 +115,14 @@ export class ServiceNames {
     else this.#byName.set(name, counts);
   }
 
-  /** For containers that are no tasks: the networks whose subnets their address is in. */
-  #networksAround(address: string): readonly string[] {
+  /** Returns the networks whose subnets contain the address. Used for standalone containers. */
+  #findNetworksContaining(address: string): readonly string[] {
     if (!isIPv4(address)) return [];
     return [...this.#subnets, ...this.#attachedAddresses].filter(([, other]) => containsAddress(parseSubnet(other), address)).map(([networkId]) => networkId);
   }
 }
 
-function namesOf(service: TrafficService | undefined, tasks: readonly TrafficTask[]): readonly string[] {
+function listNames(service: TrafficService | undefined, tasks: readonly TrafficTask[]): readonly string[] {
   const names = tasks.flatMap((task) => [task.name, task.hostname, ...task.networks.flatMap(({ aliases }) => aliases)]);
   return [service?.name ?? "", ...names].filter((one) => one !== "").map((one) => one.toLowerCase());
 }
@@ -118,38 +131,44 @@ function isOnNetworks({ virtualIps, tasks }: TrafficService): boolean {
   return virtualIps.length > 0 || tasks.some(({ networks }) => networks.length > 0);
 }
 
-function networksOf({ virtualIps, tasks }: TrafficService): readonly string[] {
+function listNetworkIds({ virtualIps, tasks }: TrafficService): readonly string[] {
   return [...virtualIps, ...tasks.flatMap(({ networks }) => networks)].map(({ networkId }) => networkId);
 }
 
-interface Asked {
-  /** Of whoever asks. */
+interface NameQuery {
+  /** Network IDs of the querying container. */
   readonly networks: readonly string[];
   readonly name: string;
-  /** The name is that of the service. */
+  /** Whether the queried name is the service's name. */
   readonly isService: boolean;
 }
 
-/** Of a service that a name means, on networks that its asker has too; empty: the name means single tasks. */
-function virtualAddressesOf({ virtualIps, tasks }: TrafficService, asked: Asked): readonly string[] {
-  const isMeant = (networkId: string): boolean =>
-    asked.isService || tasks.some(({ networks }) => networks.some((network) => network.networkId === networkId && hasAlias(network, asked.name)));
-  return virtualIps.filter(({ networkId }) => asked.networks.includes(networkId) && isMeant(networkId)).map(({ address }) => bare(address));
+/**
+ * Returns the matching virtual IPs of a service on the client's networks. The result is empty if
+ * the name refers to individual tasks.
+ */
+function matchVirtualIps({ virtualIps, tasks }: TrafficService, query: NameQuery): readonly string[] {
+  const matches = (networkId: string): boolean =>
+    query.isService || tasks.some(({ networks }) => networks.some((network) => network.networkId === networkId && hasAlias(network, query.name)));
+  return virtualIps.filter(({ networkId }) => query.networks.includes(networkId) && matches(networkId)).map(({ address }) => stripPrefixLength(address));
 }
 
-/** Of a task that a name means, on networks that its asker has too. An alias holds on its network alone. */
-function addressesOf({ name, hostname, networks }: TrafficTask, asked: Asked): readonly string[] {
-  const isMeant = asked.isService || name.toLowerCase() === asked.name || hostname.toLowerCase() === asked.name;
+/**
+ * Returns the matching addresses of a task on the client's networks. An alias is valid only on its
+ * own network.
+ */
+function matchTaskAddresses({ name, hostname, networks }: TrafficTask, query: NameQuery): readonly string[] {
+  const matches = query.isService || name.toLowerCase() === query.name || hostname.toLowerCase() === query.name;
   return networks
-    .filter((network) => asked.networks.includes(network.networkId) && (isMeant || hasAlias(network, asked.name)))
-    .flatMap(({ addresses }) => addresses.map(bare));
+    .filter((network) => query.networks.includes(network.networkId) && (matches || hasAlias(network, query.name)))
+    .flatMap(({ addresses }) => addresses.map(stripPrefixLength));
 }
 
 function hasAlias({ aliases }: TrafficTask["networks"][number], name: string): boolean {
   return aliases.some((alias) => alias.toLowerCase() === name);
 }
 
-/** Without its prefix length. */
-function bare(address: string): string {
+/** Strips the prefix length from an address. */
+function stripPrefixLength(address: string): string {
   return address.split("/")[0] ?? "";
 }

@@ -1,14 +1,14 @@
 import type { PortConfig, TrafficChanges, TrafficService, TrafficTask } from "../../../model/index.ts";
 import type { Backend } from "./balancer.ts";
-import type { VirtualAddresses } from "./ports.ts";
+import type { VirtualAddresses } from "./interfaces.ts";
 import { ServiceNames } from "./service-names.ts";
-import { taskChanges } from "./task-changes.ts";
+import { diffTasks } from "./task-changes.ts";
 
-/** Where the tasks of all services are, as the leader has told. */
-export class Table {
+/** The task locations of all services, as reported by the leader. */
+export class RoutingTable {
   readonly names: ServiceNames;
   readonly #services = new Map<string, TrafficService>();
-  /** Tasks that get new connections. */
+  /** IDs of the tasks that receive new connections. */
   readonly #tasks = new Set<string>();
 
   constructor(virtualAddresses?: Pick<VirtualAddresses, "work">) {
@@ -23,8 +23,8 @@ export class Table {
     return [...this.#services.values()];
   }
 
-  /** The same changes with all tasks of each service. */
-  completed({ changed = [], ...told }: TrafficChanges): TrafficChanges {
+  /** Expands incremental changes so that each changed service lists all its tasks. */
+  expandChanges({ changed = [], ...rest }: TrafficChanges): TrafficChanges {
     const services = changed.flatMap(({ id, tasks, gone }) => {
       const known = this.#services.get(id);
       if (known === undefined) return [];
@@ -33,11 +33,11 @@ export class Table {
       for (const task of tasks) present.set(task.id, task);
       return [{ ...known, tasks: [...present.values()] }];
     });
-    return { ...told, services: [...told.services, ...services] };
+    return { ...rest, services: [...rest.services, ...services] };
   }
 
-  /** The cost grows with what has changed. */
-  take({ whole, services, removed }: Omit<TrafficChanges, "seen">): void {
+  /** Applies changes in time proportional to their size. */
+  apply({ whole, services, removed }: Omit<TrafficChanges, "seen">): void {
     if (whole) this.clear();
     for (const id of removed) this.#replace(id, undefined);
     for (const service of services) this.#replace(service.id, service);
@@ -50,7 +50,7 @@ export class Table {
   }
 
   #replace(id: string, service: TrafficService | undefined): void {
-    const { removed, added } = taskChanges(this.#services.get(id), service);
+    const { removed, added } = diffTasks(this.#services.get(id), service);
     for (const task of removed) this.#tasks.delete(task.id);
     for (const task of added) this.#tasks.add(task.id);
     if (service === undefined) this.#services.delete(id);
@@ -59,19 +59,19 @@ export class Table {
   }
 }
 
-/** The tasks behind a published port, where each listens for it, as seen from the node `nodeId`. */
-export function backendsOf({ tasks }: TrafficService, published: PortConfig, nodeId: string): readonly Backend[] {
+/** Returns the backends of a published port, as seen from the node `nodeId`. */
+export function getBackends({ tasks }: TrafficService, published: PortConfig, nodeId: string): readonly Backend[] {
   return tasks.flatMap((task) => {
-    const port = portOf(task, published);
+    const port = findBackendPort(task, published);
     return port === undefined ? [] : [{ taskId: task.id, host: task.host, port, isHere: task.nodeId === nodeId }];
   });
 }
 
-function portOf({ ports }: TrafficTask, { TargetPort, Protocol = "tcp" }: PortConfig): number | undefined {
+function findBackendPort({ ports }: TrafficTask, { TargetPort, Protocol = "tcp" }: PortConfig): number | undefined {
   const same = ports.filter((port) => (port.Protocol ?? "tcp") === Protocol);
   const exact = same.find((port) => port.TargetPort === TargetPort);
   if (exact !== undefined) return exact.PublishedPort;
-  // A process that was started before its service published anything has one port of its own.
+  // A process that started before its service published any port has a single port of its own.
   const [only, ...others] = same;
   return others.length === 0 && only?.TargetPort === only?.PublishedPort ? only?.PublishedPort : undefined;
 }

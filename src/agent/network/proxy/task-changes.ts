@@ -1,10 +1,11 @@
 import type { TrafficService, TrafficTask } from "../../../model/index.ts";
 
 /**
- * Which tasks to take out of one version of a service, and then to add, to get the next. Tasks that stay are the same objects in the same order, so that one change
- * among a thousand tasks gives one.
+ * Returns the tasks to remove and then add to turn one version of a service into the next.
+ * Unchanged tasks keep their identity and order, so changing one task in a thousand yields a single
+ * change.
  */
-export function taskChanges(
+export function diffTasks(
   before: TrafficService | undefined,
   after: TrafficService | undefined,
 ): { readonly removed: readonly TrafficTask[]; readonly added: readonly TrafficTask[] } {

@@ -2,7 +2,7 @@ import type { Clock, Logger, Processes } from "../../../lib/platform/index.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import type { NodeAddresses, PortConfig, TaskRow } from "../../../model/index.ts";
 import { canonicalCidr, Firewall, ignoreFailure, NO_RULES, Reconciler, type RuleSet, type Tables } from "../host/index.ts";
-import { FAMILIES, type Family } from "./kernel-rules.ts";
+import { IP_FAMILIES, type IpFamily } from "./kernel-rules.ts";
 
 const PORTS_CHAIN = "KVORUM-TASK-PORTS";
 const SOURCES_CHAIN = "KVORUM-TASK-SOURCES";
@@ -83,7 +83,7 @@ export class TaskPortGuard implements AsyncDisposable {
     if (nodes === undefined) return false;
     const sources = [...this.#options.allowedCidrs, ...nodes.addresses];
     let changed = false;
-    for (const family of FAMILIES) {
+    for (const family of IP_FAMILIES) {
       const firewall = this.#firewall(family);
       const actual = await firewall.read();
       if (await firewall.apply(guardRules(ports, { sources, version: family.version, actual }), actual)) changed = true;
@@ -93,10 +93,10 @@ export class TaskPortGuard implements AsyncDisposable {
   }
 
   async #remove(): Promise<void> {
-    for (const family of FAMILIES) await this.#firewall(family).apply(NO_RULES);
+    for (const family of IP_FAMILIES) await this.#firewall(family).apply(NO_RULES);
   }
 
-  #firewall({ program }: Family): Firewall {
+  #firewall({ program }: IpFamily): Firewall {
     return new Firewall({ processes: this.#options.processes, program, owns: (chain) => chain === PORTS_CHAIN || chain === SOURCES_CHAIN });
   }
 }
@@ -114,7 +114,7 @@ export function backendPorts({ ports, status }: LocalTask): readonly PortConfig[
 interface GuardContext {
   /** Addresses and CIDR blocks of either IP version. */
   readonly sources: readonly string[];
-  readonly version: Family["version"];
+  readonly version: IpFamily["version"];
   readonly actual: Tables;
 }
 

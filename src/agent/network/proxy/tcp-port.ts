@@ -1,11 +1,11 @@
 import { type Clock, type HostPort, type Logger, pause } from "../../../lib/platform/index.ts";
-import { inBackground } from "../../../lib/util/background.ts";
-import { messageOf } from "../../../lib/util/errors.ts";
+import { runInBackground } from "../../../lib/util/background.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { ByteCounts } from "./byte-counts.ts";
-import { PATIENCE_MS, TRY_AGAIN_MS } from "./limits.ts";
+import { BACKEND_WAIT_TIMEOUT_MS, BACKEND_RETRY_DELAY_MS } from "./limits.ts";
 import { NodePort } from "./node-relay.ts";
-import { proxyHeader } from "./proxy-header.ts";
-import type { Relay, RelayPort } from "./relay.ts";
+import { buildProxyHeader } from "./proxy-header.ts";
+import type { Relay, RelayListener } from "./relay.ts";
 import type { Relays } from "./relays.ts";
 import type { Route } from "./route.ts";
 
@@ -16,19 +16,19 @@ export interface TcpPortOptions {
   readonly relays: Relays;
 }
 
-/** A published TCP port of this node: takes connections and relays each to a task. */
+/** A published TCP port on this node. Accepts connections and proxies each one to a task. */
 export class TcpPort implements AsyncDisposable {
-  readonly #with: TcpPortOptions;
+  readonly #options: TcpPortOptions;
   readonly #counts: ByteCounts;
-  #port: RelayPort | undefined;
+  #port: RelayListener | undefined;
   #closed = false;
 
   private constructor(options: TcpPortOptions) {
-    this.#with = options;
+    this.#options = options;
     this.#counts = new ByteCounts(options.clock, options.route.meters);
   }
 
-  /** Rejects with `unavailable` when the port is taken. */
+  /** Rejects with `unavailable` if the port is in use. */
   static async open(at: HostPort, options: TcpPortOptions): Promise<TcpPort> {
     const opened = new TcpPort(options);
     const { clock, relays } = options;
@@ -37,50 +37,53 @@ export class TcpPort implements AsyncDisposable {
     return opened;
   }
 
-  /** Takes no more connections. Those there are go on. */
+  /** Stops accepting connections. Existing connections stay open. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closed = true;
     this.#port?.[Symbol.dispose]();
   }
 
   #accept(relay: Relay): void {
-    const { relays, logger } = this.#with;
+    const { relays, logger } = this.#options;
     if (!relays.add(relay)) {
       logger.warn("Too many connections to published ports: refusing one", { client: relay.ends.from.host });
       relay.reset();
       return;
     }
-    inBackground(this.#serve(relay), (error) => {
-      logger.error("Cannot relay a connection", { error: messageOf(error) });
+    runInBackground(this.#serve(relay), (error) => {
+      logger.error("Failed to proxy a connection", { error: getErrorMessage(error) });
       relay.reset();
     });
   }
 
-  /** Finds a task that takes the connection. Nothing has been read of it yet, so any number can be tried. */
+  /**
+   * Finds a task that accepts the connection. No client data has been read yet, so retrying is
+   * safe.
+   */
   async #serve(relay: Relay): Promise<void> {
-    const { clock, logger, relays, route } = this.#with;
-    const began = clock.now();
+    const { clock, logger, relays, route } = this.#options;
+    const startedAt = clock.now();
     const tried = new Set<string>();
     while (!relay.isClosed) {
       const backend = route.balancer.next(tried);
       if (backend === undefined) {
-        if (this.#closed || clock.now() - began >= PATIENCE_MS) {
-          logger.debug("No task takes a connection", { address: this.#port?.address });
+        if (this.#closed || clock.now() - startedAt >= BACKEND_WAIT_TIMEOUT_MS) {
+          logger.debug("No task accepted the connection", { address: this.#port?.address });
           break;
         }
         tried.clear();
-        await pause(clock, TRY_AGAIN_MS);
+        await pause(clock, BACKEND_RETRY_DELAY_MS);
         continue;
       }
-      relays.lead(relay, backend.taskId);
+      relays.assign(relay, backend.taskId);
       const { proxyProtocol, meters } = route;
-      const first = proxyProtocol === undefined ? undefined : proxyHeader(proxyProtocol, relay.ends);
+      const first = proxyProtocol === undefined ? undefined : buildProxyHeader(proxyProtocol, relay.ends);
       if (await relay.join(backend, { first, counts: this.#counts })) {
         meters.connections.add(1);
-        meters.connectTime.observe(clock.now() - began);
+        meters.connectTime.observe(clock.now() - startedAt);
         return;
       }
-      route.balancer.failed(backend);
+      route.balancer.markFailed(backend);
       tried.add(backend.taskId);
     }
     route.meters.failures.add(1);

@@ -1,16 +1,16 @@
 import { type Clock, type Files, type Logger, type Metrics, type Network, type Processes, pause, type Random } from "../../../lib/platform/index.ts";
-import { passBugs } from "../../../lib/util/assert.ts";
-import { inBackground } from "../../../lib/util/background.ts";
-import { messageOf } from "../../../lib/util/errors.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { runInBackground } from "../../../lib/util/background.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { TaskRow, TrafficChanges } from "../../../model/index.ts";
-import { FOLLOW_BUSY_MS, FOLLOW_CLOSED_MS, FOLLOW_MS, FOLLOW_REST, FOLLOW_REST_MAX_MS, REMEMBER_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
-import { PathChoice, type TrafficPath } from "./path-choice.ts";
-import type { TrafficPort, VirtualAddresses } from "./ports.ts";
+import { FOLLOW_BUSY_MS, FOLLOW_CLOSED_MS, FOLLOW_MS, FOLLOW_REST, FOLLOW_REST_MAX_MS, SAVED_TABLE_FALLBACK_MS, RETRY_MAX_MS, RETRY_MIN_MS } from "./limits.ts";
+import { ForwardingPathSelector, type TrafficPath } from "./path-choice.ts";
+import type { TrafficClient, VirtualAddresses } from "./interfaces.ts";
 import { PublishedPorts } from "./published-ports.ts";
 import { Relays } from "./relays.ts";
-import { type Known, SavedTable } from "./saved-table.ts";
+import { type RoutingSnapshot, SavedTable } from "./saved-table.ts";
 import type { ServiceNames } from "./service-names.ts";
-import { Table } from "./table.ts";
+import { RoutingTable } from "./table.ts";
 import { TaskPortGuard } from "./task-port-guard.ts";
 
 export interface TrafficOptions {
@@ -20,114 +20,123 @@ export interface TrafficOptions {
   readonly metrics: Metrics;
   readonly logger: Logger;
   readonly files: Files;
-  /** Keeps where tasks are over a restart; empty: nothing does. */
+  /** File that persists the routing table across restarts, or empty to disable saving. */
   readonly file: string;
-  /** Addresses of this node on which ports are published: the first that can be had. */
+  /** Candidate listen addresses for published ports. The first one that can be bound is used. */
   readonly hosts: readonly string[];
-  /** `undefined`: the agent never reads or changes the host's firewall, and relays every port. */
+  /**
+   * If `undefined`, the agent never reads or changes the host's firewall and proxies every port
+   * itself.
+   */
   readonly firewall: { readonly path: TrafficPath; readonly allowedCidrs: readonly string[] } | undefined;
   readonly processes: Processes;
-  /** Of containers on this node; `undefined`: they have none. */
+  /** Virtual IPs for this node's containers, or `undefined` if they are not available. */
   readonly virtualAddresses?: VirtualAddresses | undefined;
 }
 
-/** Brings clients of published ports to the tasks of their services. */
+/** Routes connections from published ports to the tasks of their services. */
 export class Traffic implements AsyncDisposable {
-  readonly #with: TrafficOptions;
-  readonly #table: Table;
+  readonly #options: TrafficOptions;
+  readonly #table: RoutingTable;
   readonly #relays = new Relays();
   readonly #ports: PublishedPorts;
   readonly #saved: SavedTable;
-  readonly #remembering: Disposable;
-  readonly #choice: PathChoice | undefined;
+  readonly #fallbackTimer: Disposable;
+  readonly #pathSelector: ForwardingPathSelector | undefined;
   readonly #guard: TaskPortGuard | undefined;
   /** Only a node with tasks behind published ports requests the node addresses, which can be many. */
   #hasHadBackends = false;
-  /** Of this node in the swarm. */
+  /** This node's ID in the swarm. */
   #nodeId = "";
-  /** Somebody has said where tasks are, or that there are none for this node. */
-  #heard = false;
+  /**
+   * Whether a server has sent a routing table or the node has left its cluster. The saved table is
+   * not used after that.
+   */
+  #hasUpdate = false;
   /** Incremented by `forget`, after which only a complete table can be applied. */
   #generation = 0;
 
   constructor(options: TrafficOptions) {
-    this.#with = options;
-    this.#table = new Table(options.virtualAddresses);
-    const onOpen = (): void => inBackground(this.#tellKernel(), this.#failed);
+    this.#options = options;
+    this.#table = new RoutingTable(options.virtualAddresses);
+    const onOpen = (): void => runInBackground(this.#updateKernelRoutes(), this.#logError);
     this.#ports = new PublishedPorts({ ...options, relays: this.#relays, onOpen });
     this.#saved = new SavedTable(options);
-    const known = this.#saved.read();
+    const saved = this.#saved.read();
     // Without a data directory the tasks end with the agent, so its rules end too.
     const firewall = options.firewall && { ...options, ...options.firewall, keepRules: options.file !== "" };
-    this.#choice = firewall && new PathChoice(firewall);
+    this.#pathSelector = firewall && new ForwardingPathSelector(firewall);
     this.#guard = firewall && new TaskPortGuard(firewall);
-    this.#remembering = options.clock.after(REMEMBER_MS, () => inBackground(this.#remember(known), this.#failed));
+    this.#fallbackTimer = options.clock.after(SAVED_TABLE_FALLBACK_MS, () => runInBackground(this.#restoreSavedTable(saved), this.#logError));
   }
 
-  /** Who brings connections to tasks on this node, unless the labels of a service call for the other. */
+  /** Returns this node's default forwarding path. A service's labels can override it. */
   async path(): Promise<"agent" | "kernel"> {
-    return this.#choice?.usual() ?? "agent";
+    return this.#pathSelector?.getDefaultPath() ?? "agent";
   }
 
   /** Sets the tasks that are assigned to this node. */
   setLocalTasks(tasks: readonly TaskRow[]): void {
     this.names.clients = tasks;
-    if (this.#guard !== undefined) inBackground(this.#guard.setTasks(tasks), this.#failed);
+    if (this.#guard !== undefined) runInBackground(this.#guard.setTasks(tasks), this.#logError);
   }
 
-  /** What containers of this node find under the names of services. */
+  /** Resolves service names for this node's containers. */
   get names(): ServiceNames {
     return this.#table.names;
   }
 
-  /** Follows a cluster until it is disposed. What was learned holds until the next one tells otherwise. */
-  follow(port: TrafficPort): Disposable {
+  /**
+   * Watches a cluster for routing changes until the result is disposed. The routing table stays in
+   * effect until a later watch replaces it.
+   */
+  follow(port: TrafficClient): Disposable {
     const end = new AbortController();
-    inBackground(this.#follow(port, end.signal), this.#failed);
+    runInBackground(this.#follow(port, end.signal), this.#logError);
     return { [Symbol.dispose]: () => end.abort() };
   }
 
-  /** The node is in no cluster any more. */
+  /** Clears all routing state. Called when the node leaves its cluster. */
   forget(): void {
-    this.#heard = true;
+    this.#hasUpdate = true;
     this.#generation += 1;
     this.#table.clear();
     this.setLocalTasks([]);
     this.#save();
     const nothing = { whole: true, services: [], removed: [] };
     this.#ports.update(nothing, "");
-    inBackground(Promise.resolve(this.#with.virtualAddresses?.update(nothing, "")), this.#failed);
-    inBackground(this.#tellKernel(), this.#failed);
+    runInBackground(Promise.resolve(this.#options.virtualAddresses?.update(nothing, "")), this.#logError);
+    runInBackground(this.#updateKernelRoutes(), this.#logError);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    this.#remembering[Symbol.dispose]();
+    this.#fallbackTimer[Symbol.dispose]();
     // First, so that closing the ports does not remove their rules.
-    await Promise.all([this.#choice?.[Symbol.asyncDispose](), this.#guard?.[Symbol.asyncDispose]()]);
+    await Promise.all([this.#pathSelector?.[Symbol.asyncDispose](), this.#guard?.[Symbol.asyncDispose]()]);
     await this.#ports[Symbol.asyncDispose]();
     this.#relays.closeAll();
     await this.#saved.flush();
   }
 
-  async #follow(port: TrafficPort, signal: AbortSignal): Promise<void> {
-    const { clock, logger } = this.#with;
+  async #follow(port: TrafficClient, signal: AbortSignal): Promise<void> {
+    const { clock, logger } = this.#options;
     let seen = "";
     let generation = this.#generation;
     for (let waitMs = RETRY_MIN_MS; !signal.aborted; ) {
       try {
-        const busy = [...this.#relays.busy((taskId) => this.#table.has(taskId)), ...(this.#choice?.busy ?? [])];
+        const busy = [...this.#relays.busy((taskId) => this.#table.has(taskId)), ...(this.#pathSelector?.busy ?? [])];
         const { closed, opening } = this.#ports;
         const pauseMs = busy.length > 0 || opening ? FOLLOW_BUSY_MS : Object.keys(closed).length > 0 ? FOLLOW_CLOSED_MS : FOLLOW_MS;
         const nodesDigest = this.#hasHadBackends || this.#guard?.hasPorts === true ? this.#guard?.digest : undefined;
-        const told = await port.changes({ seen, busy, closed, partial: true, nodesDigest, waitMs: pauseMs });
+        const response = await port.changes({ seen, busy, closed, partial: true, nodesDigest, waitMs: pauseMs });
         if (generation !== this.#generation) {
           generation = this.#generation;
           seen = "";
           continue;
         }
-        if (nodesDigest !== undefined && !signal.aborted) await this.#guard?.setNodes(told.nodes);
+        if (nodesDigest !== undefined && !signal.aborted) await this.#guard?.setNodes(response.nodes);
         let tookMs = -clock.now();
-        const changes = this.#table.completed(told);
+        const changes = this.#table.expandChanges(response);
         tookMs += clock.now();
         if (signal.aborted) return;
         waitMs = RETRY_MIN_MS;
@@ -136,60 +145,62 @@ export class Traffic implements AsyncDisposable {
           seen = changes.seen;
           continue;
         }
-        this.#heard = true;
+        this.#hasUpdate = true;
         this.#nodeId = port.nodeId;
-        await this.#with.virtualAddresses?.update(changes, port.nodeId); // before names give them
+        // before DNS starts returning these addresses
+        await this.#options.virtualAddresses?.update(changes, port.nodeId);
         tookMs -= clock.now();
-        this.#table.take(changes);
+        this.#table.apply(changes);
         this.#ports.update(changes, port.nodeId);
         tookMs += clock.now();
         this.#save();
-        await this.#tellKernel(); // the next question says that no task that has gone gets anything
+        // the next request confirms that removed tasks receive no new connections
+        await this.#updateKernelRoutes();
         seen = changes.seen;
-        await this.#rest(FOLLOW_REST * tookMs, signal);
+        await this.#throttle(FOLLOW_REST * tookMs, signal);
       } catch (error) {
-        passBugs(error);
+        crashOnBug(error);
         if (signal.aborted) return;
-        logger.debug("Cannot learn where tasks are yet", { error: messageOf(error) });
+        logger.debug("Failed to fetch the routing table; retrying", { error: getErrorMessage(error) });
         await pause(clock, waitMs, signal);
         waitMs = Math.min(2 * waitMs, RETRY_MAX_MS);
       }
     }
   }
 
-  async #rest(ms: number, signal: AbortSignal): Promise<void> {
-    if (ms >= 1) await pause(this.#with.clock, Math.min(ms, FOLLOW_REST_MAX_MS), signal);
+  async #throttle(ms: number, signal: AbortSignal): Promise<void> {
+    if (ms >= 1) await pause(this.#options.clock, Math.min(ms, FOLLOW_REST_MAX_MS), signal);
   }
 
-  /** No server has answered yet: goes by what was last known. */
-  async #remember(reading: Promise<Known | undefined>): Promise<void> {
-    const known = await reading;
-    if (known === undefined || this.#heard || known.services.length === 0) return;
-    this.#with.logger.info("No server answers yet: bringing traffic to where tasks were", { services: known.services.length });
-    const changes = { whole: true, services: known.services, removed: [] };
-    this.#nodeId = known.nodeId;
-    await this.#with.virtualAddresses?.update(changes, known.nodeId);
-    if (this.#heard) return;
-    this.#table.take(changes);
-    this.names.clients = known.services.flatMap(({ tasks }) => tasks.filter(({ nodeId }) => nodeId === known.nodeId));
-    this.#ports.update(changes, known.nodeId);
+  /** Falls back to the saved routing table if no server has responded yet. */
+  async #restoreSavedTable(reading: Promise<RoutingSnapshot | undefined>): Promise<void> {
+    const saved = await reading;
+    if (saved === undefined || this.#hasUpdate || saved.services.length === 0) return;
+    this.#options.logger.info("No server has responded yet; using the saved routing table", { services: saved.services.length });
+    const changes = { whole: true, services: saved.services, removed: [] };
+    this.#nodeId = saved.nodeId;
+    await this.#options.virtualAddresses?.update(changes, saved.nodeId);
+    if (this.#hasUpdate) return;
+    this.#table.apply(changes);
+    this.names.clients = saved.services.flatMap(({ tasks }) => tasks.filter(({ nodeId }) => nodeId === saved.nodeId));
+    this.#ports.update(changes, saved.nodeId);
   }
 
   #save(): void {
-    this.#saved.save(() => this.#known());
+    this.#saved.save(() => this.#getSnapshot());
   }
 
-  #known(): Known {
+  #getSnapshot(): RoutingSnapshot {
     return { nodeId: this.#nodeId, services: this.#table.services };
   }
 
-  readonly #failed = (error: unknown): void => this.#with.logger.error("Cannot balance traffic", { error: messageOf(error) });
+  readonly #logError = (error: unknown): void => this.#options.logger.error("Failed to update traffic routing", { error: getErrorMessage(error) });
 
-  async #tellKernel(): Promise<void> {
-    if (this.#choice === undefined) return;
+  async #updateKernelRoutes(): Promise<void> {
+    if (this.#pathSelector === undefined) return;
     // After a restart, a port that is still being opened would otherwise lose its rules briefly.
     await this.#ports.settled();
-    await this.#choice.update((only) => this.#ports.kernelRoutes(only));
+    await this.#pathSelector.update((only) => this.#ports.kernelRoutes(only));
   }
 }
 

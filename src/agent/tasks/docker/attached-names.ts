@@ -1,7 +1,7 @@
 import { type Engine, followEvents } from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
-import { passBugs } from "../../../lib/util/assert.ts";
-import { messageOf } from "../../../lib/util/errors.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonArray, isJsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
@@ -63,7 +63,7 @@ export class AttachedNames {
           requestScan();
         },
         onConnected: requestScan,
-        onLost: (error) => logger.debug("Lost the Docker Engine's network event stream", { error: messageOf(error) }),
+        onLost: (error) => logger.debug("Lost the Docker Engine's network event stream", { error: getErrorMessage(error) }),
       }),
     );
   }
@@ -81,8 +81,8 @@ export class AttachedNames {
       try {
         await this.#report();
       } catch (error) {
-        passBugs(error);
-        logger.debug("Failed to report container names; retrying", { error: messageOf(error) });
+        crashOnBug(error);
+        logger.debug("Failed to report container names; retrying", { error: getErrorMessage(error) });
         this.#reported = new Set();
         this.#changed = true;
         await pause(clock, ATTACHABLE_RETRY_MS, signal);

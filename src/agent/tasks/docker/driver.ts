@@ -1,7 +1,7 @@
 import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
 import type { Clock, Logger } from "../../../lib/platform/index.ts";
 import { unlessAborted } from "../../../lib/util/abort.ts";
-import { messageOf } from "../../../lib/util/errors.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { LogLine, TaskLogOptions } from "../../../model/index.ts";
 import { type NodeDescription, type TaskRow, taskName } from "../../../model/index.ts";
@@ -197,7 +197,7 @@ export class EngineDriver implements Driver {
       if (created !== undefined) this.#fresh.add(task.id);
     } catch (error) {
       if (pullError === undefined || !isStatus(error, 404)) throw error;
-      throw new TaskError(`${messageOf(error)}; it cannot be pulled: ${pullError.message}`, { cause: pullError });
+      throw new TaskError(`${getErrorMessage(error)}; it cannot be pulled: ${pullError.message}`, { cause: pullError });
     }
   }
 
@@ -225,7 +225,7 @@ export class EngineDriver implements Driver {
       if (payloads.length > 0) await writeThroughEngine(this.#engine, { task: work.task, directory, payloads });
     } catch (error) {
       if (isTransient(error)) throw error;
-      throw new TaskError(START_FAILED + messageOf(error), { cause: error });
+      throw new TaskError(START_FAILED + getErrorMessage(error), { cause: error });
     }
   }
 }

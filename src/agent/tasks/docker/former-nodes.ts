@@ -1,7 +1,7 @@
 import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
 import type { Files, Logger, PrivateFiles } from "../../../lib/platform/index.ts";
-import { passBugs } from "../../../lib/util/assert.ts";
-import { messageOf } from "../../../lib/util/errors.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { isSwarmId } from "../../../model/index.ts";
 import { isTransient } from "../errors.ts";
@@ -37,12 +37,12 @@ export class FormerNodes {
   /** Removes the containers once. Rejects only with transient errors; the next call retries. */
   removeContainers(): Promise<void> {
     this.#removal ??= this.#removeAll().catch((error: unknown) => {
-      passBugs(error);
+      crashOnBug(error);
       if (isTransient(error)) {
         this.#removal = undefined;
         throw error;
       }
-      this.#options.logger.warn("Cannot remove the containers of a former node", { error: messageOf(error) });
+      this.#options.logger.warn("Cannot remove the containers of a former node", { error: getErrorMessage(error) });
     });
     return this.#removal;
   }

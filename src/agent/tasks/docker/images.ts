@@ -1,8 +1,8 @@
 import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
 import { unlessAborted } from "../../../lib/util/abort.ts";
-import { passBugs } from "../../../lib/util/assert.ts";
-import { messageOf } from "../../../lib/util/errors.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonObject } from "../../../lib/util/json.ts";
 import { parseJson } from "../../../lib/util/json-parse.ts";
 import type { TaskRow } from "../../../model/index.ts";
@@ -81,8 +81,8 @@ export class ImagePuller {
       .then(
         () => undefined,
         (error: unknown) => {
-          passBugs(error);
-          return error instanceof Error ? error : new Error(messageOf(error));
+          crashOnBug(error);
+          return error instanceof Error ? error : new Error(getErrorMessage(error));
         },
       )
       .finally(() => this.#pulls.delete(key));

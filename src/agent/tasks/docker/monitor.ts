@@ -1,8 +1,8 @@
 import { DockerApiError, Engine } from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
-import { passBugs } from "../../../lib/util/assert.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
-import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import { DESCRIPTION_INTERVAL_MS, ENGINE_FIRST_PROBE_MS, ENGINE_LOST_MS, ENGINE_PROBE_INTERVAL_MS, ENGINE_PROBE_TIMEOUT_MS } from "../limits.ts";
@@ -87,7 +87,7 @@ export class EngineMonitor {
       await this.#client.ping(ENGINE_PROBE_TIMEOUT_MS);
       if (this.#outage !== undefined || startedAt >= this.#infoExpiresAt) await this.#readInfo();
     } catch (error) {
-      passBugs(error);
+      crashOnBug(error);
       if (!signal.aborted) this.#recordFailure(this.#explain(error), clock.now() - startedAt);
       return;
     }
@@ -140,6 +140,6 @@ export class EngineMonitor {
       return `Permission denied for the ${engine} (${code}); add the agent's user to the docker group and restart the agent`;
     if (code === "ENOENT") return `There is no ${engine} (${code}); install or start Docker`;
     if (code !== "") return `Cannot connect to the ${engine} (${code}); start Docker`;
-    return `Cannot use the ${engine}: ${messageOf(error)}`;
+    return `Cannot use the ${engine}: ${getErrorMessage(error)}`;
   }
 }

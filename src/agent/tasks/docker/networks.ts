@@ -1,7 +1,7 @@
 import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
-import { passBugs } from "../../../lib/util/assert.ts";
-import { messageOf } from "../../../lib/util/errors.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { NetworkRow } from "../../../model/index.ts";
@@ -164,8 +164,8 @@ export class EngineNetworks {
         if (done === undefined) for (const { id } of networks) await this.#shared?.keepAddresses(id, await this.#listAddresses(id));
         done = networks;
       } catch (error) {
-        passBugs(error);
-        logger.debug("Failed to create an attachable network; retrying", { error: messageOf(error) });
+        crashOnBug(error);
+        logger.debug("Failed to create an attachable network; retrying", { error: getErrorMessage(error) });
         await pause(clock, ATTACHABLE_RETRY_MS, signal);
       }
     }

@@ -1,7 +1,7 @@
 import { DockerApiError, type Engine } from "../../../lib/docker-client/index.ts";
 import { type Clock, type Logger, pause } from "../../../lib/platform/index.ts";
-import { passBugs } from "../../../lib/util/assert.ts";
-import { messageOf } from "../../../lib/util/errors.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { Scope } from "../../../lib/util/scope.ts";
 import type { ContainerSpec, TaskRow } from "../../../model/index.ts";
@@ -111,8 +111,8 @@ export class Sandboxes {
     try {
       await Promise.all((await this.#options.watch.all()).filter(isSandbox).map((container) => this.#remove(getContainerId(container))));
     } catch (error) {
-      passBugs(error);
-      this.#options.logger.warn("Cannot remove spare sandboxes", { error: messageOf(error) });
+      crashOnBug(error);
+      this.#options.logger.warn("Cannot remove spare sandboxes", { error: getErrorMessage(error) });
     }
   }
 
@@ -130,9 +130,9 @@ export class Sandboxes {
         if (this.#starting > 0 || this.#busyUntil > clock.now()) await pause(clock, SANDBOX_IDLE_MS / 2, signal);
         else if (!(await this.#step(signal))) await changes.next(signal);
       } catch (error) {
-        passBugs(error);
+        crashOnBug(error);
         if (signal.aborted) return;
-        if (!isTransient(error)) logger.warn("Cannot keep sandboxes ready; tasks start without them", { error: messageOf(error) });
+        if (!isTransient(error)) logger.warn("Cannot keep sandboxes ready; tasks start without them", { error: getErrorMessage(error) });
         await pause(clock, isTransient(error) ? SANDBOX_IDLE_MS : SANDBOX_RETRY_MS, signal);
       }
     }

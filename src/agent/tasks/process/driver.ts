@@ -5,17 +5,17 @@ import type {
   Files,
   GrowingFiles,
   HeldProcess,
-  LimitedGroups,
+  Cgroups,
   Logger,
   Network,
   Processes,
-  ProcessPlace,
+  ProcessContext,
   ProcessRestrictions,
   Random,
   SupervisedTask,
 } from "../../../lib/platform/index.ts";
-import { passBugs } from "../../../lib/util/assert.ts";
-import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
 import {
   type ContainerSpec,
   isProcessUlimit,
@@ -46,7 +46,7 @@ export interface ProcessDriverOptions {
   readonly detached: DetachedProcesses;
   readonly processes: Processes;
   readonly accounts: Accounts;
-  readonly limitedGroups: LimitedGroups;
+  readonly limitedGroups: Cgroups;
   readonly growingFiles: GrowingFiles;
   readonly taskFiles: TaskFiles;
   /** Parent of the per-task directories. */
@@ -59,7 +59,7 @@ export interface ProcessDriverOptions {
 }
 
 /** The execution context of a task's process and its health checks. */
-interface ExecContext extends ProcessPlace {
+interface ExecContext extends ProcessContext {
   readonly env: Readonly<Record<string, string>>;
 }
 
@@ -181,7 +181,7 @@ export class ProcessDriver implements Driver {
     } catch (error) {
       held?.cancel();
       await this.#cleanUp(task.id, { ...NEVER_STARTED, ports });
-      throw new TaskError(START_FAILED + messageOf(error), { cause: error });
+      throw new TaskError(START_FAILED + getErrorMessage(error), { cause: error });
     }
   }
 
@@ -216,16 +216,16 @@ export class ProcessDriver implements Driver {
     try {
       await this.#options.limitedGroups.put(task.id, pid, limits);
     } catch (error) {
-      if (cpus || memory || maxPids > 0) throw new TaskError(`cannot apply the task's resource limits: ${messageOf(error)}`, { cause: error });
-      this.#options.logger.warn("Running a task in the agent's cgroup", { task: task.id, error: messageOf(error) });
+      if (cpus || memory || maxPids > 0) throw new TaskError(`cannot apply the task's resource limits: ${getErrorMessage(error)}`, { cause: error });
+      this.#options.logger.warn("Running a task in the agent's cgroup", { task: task.id, error: getErrorMessage(error) });
     }
   }
 
   async #recordStopPolicy(task: TaskRow, record: ProcessRecord): Promise<void> {
     const { signal, graceMs } = getStopPolicy(task);
     await this.#options.detached.recordStopPolicy(this.#supervised(task.id, record), signal, graceMs).catch((error: unknown) => {
-      passBugs(error);
-      this.#options.logger.warn("Cannot record how to stop a task at shutdown", { task: task.id, error: messageOf(error) });
+      crashOnBug(error);
+      this.#options.logger.warn("Cannot record how to stop a task at shutdown", { task: task.id, error: getErrorMessage(error) });
     });
   }
 
@@ -243,7 +243,7 @@ export class ProcessDriver implements Driver {
           const outputText = output.kept.toString("utf8").trim();
           return timedOut ? `no answer within ${timeoutMs / 1000} s` : outputText || `exit code ${exitCode ?? KILLED_EXIT_CODE}`;
         } catch (error) {
-          return messageOf(error);
+          return getErrorMessage(error);
         }
       };
       return new ProcessHealthChecker({ clock: this.#options.clock, check, probe });
@@ -285,8 +285,8 @@ export class ProcessDriver implements Driver {
     try {
       await this.#output(taskId).maintain(signal);
     } catch (error) {
-      passBugs(error);
-      this.#options.logger.warn("Cannot limit the size of a task's output", { task: taskId, error: messageOf(error) });
+      crashOnBug(error);
+      this.#options.logger.warn("Cannot limit the size of a task's output", { task: taskId, error: getErrorMessage(error) });
     }
   }
 

@@ -1,4 +1,4 @@
 export { WatchCore, type WatchOptions } from "./core.ts";
 export { WatchConfigError, WatchParameters } from "./parameters.ts";
 export { type CommonWatchParams, isConnectWatchType, parseCommonWatchParams, parseWatchPlan, rejectUnknownWatchParams } from "./plan.ts";
-export type { Question, WatchCheckpoint, WatchEffect, WatchEvent, WatchPlan } from "./types.ts";
+export type { WatchQuery, WatchCheckpoint, WatchEffect, WatchEvent, WatchPlan } from "./types.ts";

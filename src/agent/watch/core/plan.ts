@@ -1,11 +1,11 @@
 import { WatchConfigError, type WatchParameters } from "./parameters.ts";
 import { WATCH_OUTPUT_SCHEMAS } from "./schemas.ts";
-import type { Question, WatchPlan } from "./types.ts";
+import type { WatchQuery, WatchPlan } from "./types.ts";
 
-type Asked = Pick<WatchPlan, "shape"> & { readonly question: Pick<Question, "path"> & Partial<Question> };
+type WatchTypeSpec = Pick<WatchPlan, "shape"> & { readonly question: Pick<WatchQuery, "path"> & Partial<WatchQuery> };
 
 /** Parameter parsers for each watch type. */
-const TYPES: Readonly<Record<string, (params: WatchParameters) => Asked>> = {
+const TYPES: Readonly<Record<string, (params: WatchParameters) => WatchTypeSpec>> = {
   key(params) {
     const query = { stale: params.flag("stale") };
     const key = required(params, "key", "Must specify a single key to watch");

@@ -2,7 +2,7 @@ import type { JsonValue } from "../../../lib/util/json.ts";
 import type { WatchOutputSchema } from "./schema.ts";
 
 /** The HTTP query that a watch repeats. */
-export interface Question {
+export interface WatchQuery {
   readonly path: string;
   readonly query: Readonly<Record<string, string | boolean | readonly string[] | undefined>>;
   /** Whether the query blocks on an index or on a content hash. */
@@ -14,7 +14,7 @@ export interface Question {
 /** A parsed watch: its query and the schema of the handler's input. */
 export interface WatchPlan {
   readonly type: string;
-  readonly question: Question;
+  readonly question: WatchQuery;
   /** The ACL token, or empty to use the agent's. */
   readonly token: string;
   readonly shape: WatchOutputSchema;

@@ -1,29 +1,32 @@
 import type { KvClient, KvPair } from "../kv.ts";
 import { pause } from "../pause.ts";
-import { type Holder, LOCK_RETRY_MS, LOOK_WAIT, LockFault, watchWhile } from "./holder.ts";
-import type { KeptSession } from "./kept-session.ts";
+import { type DistributedLock, LOCK_RETRY_MS, LOCK_QUERY_WAIT, LockConflictError, watchWhile } from "./distributed-lock.ts";
+import type { RenewingSession } from "./renewing-session.ts";
 
-/** Marks keys that are locks; Consul's number, so that both kinds of client keep out of each other's way. */
+/**
+ * Flags value that marks a key as a lock. It matches Consul's, so that both clients can share a
+ * lock.
+ */
 const LOCK_FLAGS = 0x2ddccbc058a50c18n;
 
-export interface HolderOptions {
+export interface DistributedLockOptions {
   readonly kv: KvClient;
-  readonly session: KeptSession;
-  /** Errors 500 in a row that holding a lock survives. */
+  readonly session: RenewingSession;
+  /** Number of consecutive 5xx errors to tolerate while holding the lock. */
   readonly retries: number;
-  /** What the key of a mutex holds meanwhile; empty when not given. */
+  /** Value of the mutex key while the lock is held. Defaults to empty. */
   readonly value?: string;
 }
 
-/** A lock on one key, for one holder at a time. Consul docs, leader election with sessions. */
-export class Mutex implements Holder {
+/** An exclusive lock on one key. Follows Consul's recipe for leader election with sessions. */
+export class Mutex implements DistributedLock {
   readonly #key: string;
   readonly #kv: KvClient;
-  readonly #session: KeptSession;
+  readonly #session: RenewingSession;
   readonly #retries: number;
   readonly #value: string;
 
-  constructor(key: string, { kv, session, retries, value = "" }: HolderOptions) {
+  constructor(key: string, { kv, session, retries, value = "" }: DistributedLockOptions) {
     this.#key = key;
     this.#kv = kv;
     this.#session = session;
@@ -34,8 +37,8 @@ export class Mutex implements Holder {
   async acquire(signal: AbortSignal): Promise<boolean> {
     let index: string | undefined;
     while (!signal.aborted) {
-      const { value: pair, index: newest } = await this.#kv.get(this.#key, { signal, wait: LOOK_WAIT, ...(index === undefined ? {} : { index }) });
-      if (pair !== undefined && pair.flags !== LOCK_FLAGS) throw new LockFault("Existing key does not match lock use");
+      const { value: pair, index: newest } = await this.#kv.get(this.#key, { signal, wait: LOCK_QUERY_WAIT, ...(index === undefined ? {} : { index }) });
+      if (pair !== undefined && pair.flags !== LOCK_FLAGS) throw new LockConflictError("Existing key does not match lock use");
       if (pair !== undefined && pair.session === this.#session.id) return true;
       if (pair !== undefined && pair.session !== "") {
         index = newest;
@@ -43,14 +46,15 @@ export class Mutex implements Holder {
       }
       if (await this.#kv.put(this.#key, this.#value, { acquire: this.#session.id, flags: LOCK_FLAGS })) return true;
       index = undefined;
-      if (!(await this.#heldByOther(signal))) await pause(LOCK_RETRY_MS, signal); // a lock-delay: nothing will change, so time must pass
+      // A lock-delay is in effect. Its expiry does not change the key, so poll.
+      if (!(await this.#heldByOther(signal))) await pause(LOCK_RETRY_MS, signal);
     }
     return false;
   }
 
   lost(signal: AbortSignal): Promise<void> {
-    const mine = (pair: KvPair | undefined): boolean => pair?.session === this.#session.id;
-    return watchWhile((options) => this.#kv.get(this.#key, options), { holds: mine, retries: this.#retries, signal });
+    const isHeld = (pair: KvPair | undefined): boolean => pair?.session === this.#session.id;
+    return watchWhile((options) => this.#kv.get(this.#key, options), { holds: isHeld, retries: this.#retries, signal });
   }
 
   async release(): Promise<void> {
@@ -60,7 +64,7 @@ export class Mutex implements Holder {
   async cleanup(): Promise<boolean> {
     const { value: pair } = await this.#kv.get(this.#key);
     if (pair === undefined) return true;
-    if (pair.flags !== LOCK_FLAGS) throw new LockFault("Existing key does not match lock use");
+    if (pair.flags !== LOCK_FLAGS) throw new LockConflictError("Existing key does not match lock use");
     return pair.session === "" && (await this.#kv.delete(this.#key, { cas: pair.modifyIndex }));
   }
 

@@ -2,34 +2,34 @@ import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
 import { JsonSyntaxError, parseWholeJson } from "../../../lib/util/json-parse.ts";
 import type { KvClient, KvPair } from "../kv.ts";
 import { pause } from "../pause.ts";
-import { type Holder, LOCK_RETRY_MS, LOOK_WAIT, LockFault, watchWhile } from "./holder.ts";
-import type { KeptSession } from "./kept-session.ts";
-import type { HolderOptions } from "./mutex.ts";
+import { type DistributedLock, LOCK_RETRY_MS, LOCK_QUERY_WAIT, LockConflictError, watchWhile } from "./distributed-lock.ts";
+import type { RenewingSession } from "./renewing-session.ts";
+import type { DistributedLockOptions } from "./mutex.ts";
 
-/** Marks keys of semaphores; Consul's number. */
+/** Flags value that marks a key as part of a semaphore. Matches Consul. */
 const SEMAPHORE_FLAGS = 0xe0f69a2baa414de0n;
 
-/** What the key `PREFIX/.lock` holds. */
-interface Seats {
+/** The contents of the `PREFIX/.lock` key. */
+interface SemaphoreState {
   readonly limit: number;
-  /** Ids of sessions. */
+  /** Session IDs. */
   readonly holders: readonly string[];
-  /** 0 when there is no such key yet. */
+  /** 0 if the key does not exist yet. */
   readonly modifyIndex: number;
 }
 
 /**
- * A semaphore under a prefix: each contender keeps a key of its own, bound to its session, and takes a seat in
- * `PREFIX/.lock` by check-and-set. Consul docs, semaphores with sessions.
+ * A semaphore under a key prefix, following Consul's recipe. Each contender locks its own key with
+ * its session, then claims a slot in `PREFIX/.lock` with check-and-set.
  */
-export class Semaphore implements Holder {
+export class Semaphore implements DistributedLock {
   readonly #prefix: string;
   readonly #limit: number;
   readonly #kv: KvClient;
-  readonly #session: KeptSession;
+  readonly #session: RenewingSession;
   readonly #retries: number;
 
-  constructor(prefix: string, limit: number, { kv, session, retries }: HolderOptions) {
+  constructor(prefix: string, limit: number, { kv, session, retries }: DistributedLockOptions) {
     this.#prefix = prefix;
     this.#limit = limit;
     this.#kv = kv;
@@ -37,7 +37,7 @@ export class Semaphore implements Holder {
     this.#retries = retries;
   }
 
-  get #seatsKey(): string {
+  get #stateKey(): string {
     return `${this.#prefix}/.lock`;
   }
 
@@ -49,71 +49,71 @@ export class Semaphore implements Holder {
     }
     let index: string | undefined;
     while (!signal.aborted) {
-      const { value: pairs, index: newest } = await this.#kv.list(`${this.#prefix}/`, { signal, wait: LOOK_WAIT, ...(index === undefined ? {} : { index }) });
-      const seats = this.#read(pairs);
-      if (seats.limit !== this.#limit) throw new LockFault(`semaphore limit conflict (lock: ${seats.limit}, local: ${this.#limit})`);
-      const living = this.#living(seats, pairs);
-      if (living.length >= seats.limit) index = newest;
-      else if (await this.#write({ ...seats, holders: [...living, this.#session.id] })) return true;
+      const { value: pairs, index: newest } = await this.#kv.list(`${this.#prefix}/`, { signal, wait: LOCK_QUERY_WAIT, ...(index === undefined ? {} : { index }) });
+      const state = this.#read(pairs);
+      if (state.limit !== this.#limit) throw new LockConflictError(`semaphore limit conflict (lock: ${state.limit}, local: ${this.#limit})`);
+      const liveHolders = this.#liveHolders(state, pairs);
+      if (liveHolders.length >= state.limit) index = newest;
+      else if (await this.#write({ ...state, holders: [...liveHolders, this.#session.id] })) return true;
       else index = undefined;
     }
     return false;
   }
 
   lost(signal: AbortSignal): Promise<void> {
-    const mine = (pairs: readonly KvPair[]): boolean => {
-      const seats = this.#read(pairs);
-      return this.#living(seats, pairs).includes(this.#session.id);
+    const isHeld = (pairs: readonly KvPair[]): boolean => {
+      const state = this.#read(pairs);
+      return this.#liveHolders(state, pairs).includes(this.#session.id);
     };
-    return watchWhile((options) => this.#kv.list(`${this.#prefix}/`, options), { holds: mine, retries: this.#retries, signal });
+    return watchWhile((options) => this.#kv.list(`${this.#prefix}/`, options), { holds: isHeld, retries: this.#retries, signal });
   }
 
   async release(): Promise<void> {
     for (;;) {
-      const { value: pair } = await this.#kv.get(this.#seatsKey);
-      const seats = this.#read(pair === undefined ? [] : [pair]);
-      if (!seats.holders.includes(this.#session.id)) break;
-      if (await this.#write({ ...seats, holders: seats.holders.filter((id) => id !== this.#session.id) })) break;
+      const { value: pair } = await this.#kv.get(this.#stateKey);
+      const state = this.#read(pair === undefined ? [] : [pair]);
+      if (!state.holders.includes(this.#session.id)) break;
+      if (await this.#write({ ...state, holders: state.holders.filter((id) => id !== this.#session.id) })) break;
     }
     await this.#kv.delete(`${this.#prefix}/${this.#session.id}`);
   }
 
   async cleanup(): Promise<boolean> {
     const { value: pairs } = await this.#kv.list(`${this.#prefix}/`);
-    const pair = pairs.find(({ key }) => key === this.#seatsKey);
+    const pair = pairs.find(({ key }) => key === this.#stateKey);
     if (pair === undefined) return true;
-    if (this.#living(this.#read(pairs), pairs).length > 0) return false;
-    return this.#kv.delete(this.#seatsKey, { cas: pair.modifyIndex });
+    if (this.#liveHolders(this.#read(pairs), pairs).length > 0) return false;
+    return this.#kv.delete(this.#stateKey, { cas: pair.modifyIndex });
   }
 
-  #read(pairs: readonly KvPair[]): Seats {
-    const pair = pairs.find(({ key }) => key === this.#seatsKey);
+  #read(pairs: readonly KvPair[]): SemaphoreState {
+    const pair = pairs.find(({ key }) => key === this.#stateKey);
     if (pair === undefined) return { limit: this.#limit, holders: [], modifyIndex: 0 };
-    if (pair.flags !== SEMAPHORE_FLAGS) throw new LockFault("Existing key does not match semaphore use");
-    return { ...decodeSeats(pair.value.toString("utf8")), modifyIndex: pair.modifyIndex };
+    if (pair.flags !== SEMAPHORE_FLAGS) throw new LockConflictError("Existing key does not match semaphore use");
+    return { ...decodeState(pair.value.toString("utf8")), modifyIndex: pair.modifyIndex };
   }
 
-  /** Those who have a seat and whose session still holds their key. */
-  #living({ holders }: Seats, pairs: readonly KvPair[]): readonly string[] {
+  /** Returns the holders whose sessions still lock their contender keys. */
+  #liveHolders({ holders }: SemaphoreState, pairs: readonly KvPair[]): readonly string[] {
     const alive = new Set(pairs.filter(({ session }) => session !== "").map(({ session }) => session));
     return holders.filter((id) => alive.has(id));
   }
 
-  #write({ limit, holders, modifyIndex }: Seats): Promise<boolean> {
+  #write({ limit, holders, modifyIndex }: SemaphoreState): Promise<boolean> {
     const text = writeJson({ Limit: limit, Holders: Object.fromEntries(holders.map((id) => [id, true])) });
-    return this.#kv.put(this.#seatsKey, text, { cas: modifyIndex, flags: SEMAPHORE_FLAGS });
+    return this.#kv.put(this.#stateKey, text, { cas: modifyIndex, flags: SEMAPHORE_FLAGS });
   }
 }
 
-function decodeSeats(text: string): Omit<Seats, "modifyIndex"> {
+function decodeState(text: string): Omit<SemaphoreState, "modifyIndex"> {
   try {
     const value = parseWholeJson(text);
     const holders = isJsonObject(value) ? value["Holders"] : undefined;
     const limit = isJsonObject(value) ? Number(value["Limit"]) : Number.NaN;
-    if (!Number.isInteger(limit)) throw new LockFault("failed to read the semaphore's holders");
+    if (!Number.isInteger(limit)) throw new LockConflictError("failed to read the semaphore's holders");
     return { limit, holders: isJsonObject(holders) ? Object.keys(holders).filter((id) => holders[id] === true) : [] };
   } catch (error) {
-    if (error instanceof JsonSyntaxError) throw new LockFault(`failed to read the semaphore's holders: ${error.message}`);
+    if (error instanceof JsonSyntaxError) throw new LockConflictError(`failed to read the semaphore's holders: ${error.message}`);
     throw error;
   }
 }

@@ -1,10 +1,10 @@
-import type { CheckedInstance, NodeWithAll } from "../../../model/index.ts";
-import { ask, readOptions } from "../reads.ts";
-import { type List, type ListRow, reasonOf, worstOf } from "./row.ts";
+import type { CheckedInstance, CatalogNodeDetails } from "../../../model/index.ts";
+import { readBackend, readOptions } from "../reads.ts";
+import { type List, type ListRow, formatCheckReason, findWorstCheck } from "./row.ts";
 
-/** One row a service, with what its worst check says. */
+/** Lists one row per service, with the status of its worst check. */
 export const services: List = async (call, context) => {
-  const { value, meta } = await ask(call, context, "Internal.Services", { options: readOptions(call, context) });
+  const { value, meta } = await readBackend(call, context, "Internal.Services", { options: readOptions(call, context) });
   const byName = new Map<string, CheckedInstance[]>();
   for (const instance of value) {
     const { service } = instance.service;
@@ -17,28 +17,28 @@ export const services: List = async (call, context) => {
 
 function serviceRow(name: string, instances: readonly CheckedInstance[]): ListRow {
   const checks = instances.length === 1 ? (instances[0]?.checks ?? []) : instances.flatMap((instance) => instance.checks);
-  const { status, check } = worstOf(checks);
+  const { status, check } = findWorstCheck(checks);
   const tags = (): string[] => [...new Set(instances.flatMap(({ service }) => service.tags ?? []))];
-  const sick = (): number => instances.filter((instance) => ["critical", "warning"].includes(worstOf(instance.checks).status)).length;
+  const countUnhealthy = (): number => instances.filter((instance) => ["critical", "warning"].includes(findWorstCheck(instance.checks).status)).length;
   return {
     order: name,
     status,
     search: () => [name, ...tags(), ...instances.flatMap(({ node, service }) => [node.node, service.address || node.address])].join("\n"),
-    shown: () => ({ Name: name, Status: status, Reason: reasonOf(check), Tags: tags().sort(), Instances: instances.length, Sick: sick() }),
+    shown: () => ({ Name: name, Status: status, Reason: formatCheckReason(check), Tags: tags().sort(), Instances: instances.length, Sick: countUnhealthy() }),
   };
 }
 
 export const nodes: List = async (call, context) => {
-  const { value, meta } = await ask(call, context, "Internal.Nodes", { options: readOptions(call, context) });
+  const { value, meta } = await readBackend(call, context, "Internal.Nodes", { options: readOptions(call, context) });
   return { rows: value.map(nodeRow), meta };
 };
 
-function nodeRow({ node, services, checks }: NodeWithAll): ListRow {
-  const { status, check } = worstOf(checks);
+function nodeRow({ node, services, checks }: CatalogNodeDetails): ListRow {
+  const { status, check } = findWorstCheck(checks);
   return {
     order: node.node,
     status,
     search: () => `${node.node}\n${node.address}`,
-    shown: () => ({ Name: node.node, Status: status, Reason: reasonOf(check), Address: node.address, Services: services.length }),
+    shown: () => ({ Name: node.node, Status: status, Reason: formatCheckReason(check), Address: node.address, Services: services.length }),
   };
 }

@@ -1,16 +1,19 @@
 import { byteStringToUtf8, EMPTY_BYTES, utf8ToByteString } from "../../../lib/util/byte-string.ts";
-import { ask, readOptions } from "../reads.ts";
+import { readBackend, readOptions } from "../reads.ts";
 import type { List } from "./row.ts";
 
 const SEPARATOR = utf8ToByteString("/");
 
-/** The folders and keys of one folder; whoever searches finds all keys below it. */
+/**
+ * Lists the keys and subdirectories directly under a prefix. A search covers all keys below the
+ * prefix.
+ */
 export const keys: List = async (call, context) => {
   const under = call.query.get("under");
   const separator = call.query.get("search") === "" ? SEPARATOR : EMPTY_BYTES;
-  const { value, meta } = await ask(call, context, "KV.Keys", { prefix: utf8ToByteString(under), separator, options: readOptions(call, context) });
+  const { value, meta } = await readBackend(call, context, "KV.Keys", { prefix: utf8ToByteString(under), separator, options: readOptions(call, context) });
   const names = value.map(byteStringToUtf8).filter((key) => key !== under);
-  // Folders first, as in any file manager; both in the order of the store.
+  // Directories come first. Each group keeps the store's order.
   const ordered = [...names.filter((key) => key.endsWith("/")), ...names.filter((key) => !key.endsWith("/"))];
   return {
     meta,

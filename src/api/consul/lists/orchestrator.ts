@@ -1,16 +1,16 @@
 import { isOnLostNode, type NodeRow, type ServiceRow, type TaskRow } from "../../../model/index.ts";
-import { ask, readOptions } from "../reads.ts";
+import { readBackend, readOptions } from "../reads.ts";
 import type { List, ListRow, RowStatus } from "./row.ts";
 
-const ENDED: ReadonlySet<string> = new Set(["complete", "shutdown", "failed", "rejected", "remove", "orphaned"]);
+const TERMINAL_STATES: ReadonlySet<string> = new Set(["complete", "shutdown", "failed", "rejected", "remove", "orphaned"]);
 
-/** Services of the orchestrator with how many of their tasks run. */
+/** Lists orchestrator services with their number of running tasks. */
 export const deployments: List = async (call, context) => {
   const options = readOptions(call, context);
-  const tasks = await ask(call, context, "Swarm.Tasks", { options });
-  const services = await ask(call, context, "Swarm.Services", { options: { ...options, minIndex: 0 } });
+  const tasks = await readBackend(call, context, "Swarm.Tasks", { options });
+  const services = await readBackend(call, context, "Swarm.Services", { options: { ...options, minIndex: 0 } });
   const running = new Map<string, number>();
-  const nodes = await ask(call, context, "Swarm.Nodes", { options: { ...options, minIndex: 0 } });
+  const nodes = await readBackend(call, context, "Swarm.Nodes", { options: { ...options, minIndex: 0 } });
   const nodesById = new Map(nodes.value.map((node) => [node.id, node]));
   for (const task of tasks.value) {
     const isUp = task.status.state === "running" && task.desiredState === "running" && !isOnLostNode(task, nodesById.get(task.nodeId));
@@ -21,7 +21,7 @@ export const deployments: List = async (call, context) => {
 
 function deploymentRow({ spec, updateStatus }: ServiceRow, running: number): ListRow {
   const { Mode, TaskTemplate, Name, Labels } = spec;
-  // Without a number it runs on as many nodes as there are: one that runs will do.
+  // A service that is not replicated has no fixed count, so one running task counts as healthy.
   const wanted = "Replicated" in Mode ? (Mode.Replicated?.Replicas ?? 1) : undefined;
   const status: RowStatus = running >= (wanted ?? 1) ? (wanted === 0 ? "none" : "passing") : running > 0 ? "warning" : "critical";
   const program = [TaskTemplate.ContainerSpec?.Image ?? "", ...(TaskTemplate.ContainerSpec?.Args ?? [])].join(" ");
@@ -43,11 +43,11 @@ function deploymentRow({ spec, updateStatus }: ServiceRow, running: number): Lis
   };
 }
 
-/** Tasks with their node, and what went wrong; those that have ended come last. */
+/** Lists tasks with their node and failure reason. Finished tasks sort last. */
 export const tasks: List = async (call, context) => {
   const options = readOptions(call, context);
-  const { value, meta } = await ask(call, context, "Swarm.Tasks", { options });
-  const nodes = await ask(call, context, "Swarm.Nodes", { options: { ...options, minIndex: 0 } });
+  const { value, meta } = await readBackend(call, context, "Swarm.Tasks", { options });
+  const nodes = await readBackend(call, context, "Swarm.Nodes", { options: { ...options, minIndex: 0 } });
   const nodesById = new Map(nodes.value.map((node) => [node.id, node]));
   const under = call.query.get("under");
   return { rows: value.filter(({ serviceName }) => under === "" || serviceName === under).map((task) => taskRow(task, nodesById.get(task.nodeId))), meta };
@@ -56,20 +56,21 @@ export const tasks: List = async (call, context) => {
 function taskRow(task: TaskRow, nodeRow: NodeRow | undefined): ListRow {
   const { id, serviceName, slot, status, desiredState, reason } = task;
   const node = nodeRow?.agentName || (nodeRow?.description?.Hostname ?? "");
-  const isLost = statusOf(status.state, desiredState) === "passing" && isOnLostNode(task, nodeRow);
+  const isLost = toRowStatus(status.state, desiredState) === "passing" && isOnLostNode(task, nodeRow);
   const name = slot === 0 ? `${serviceName}.${node || id}` : `${serviceName}.${slot}`;
-  const why = status.error || (isLost ? "the node is unreachable" : "") || (reason?.kind === "pending" ? reason.message : "");
-  const shown = isLost ? "critical" : statusOf(status.state, desiredState);
+  const failureReason = status.error || (isLost ? "the node is unreachable" : "") || (reason?.kind === "pending" ? reason.message : "");
+  const shown = isLost ? "critical" : toRowStatus(status.state, desiredState);
   return {
-    order: `${serviceName}.${String(slot).padStart(6, "0")}`, // the tenth behind the ninth
+    // Padded so that slots sort numerically.
+    order: `${serviceName}.${String(slot).padStart(6, "0")}`,
     status: shown,
-    search: () => `${name}\n${node}\n${status.state}\n${why}`,
-    shown: () => ({ ID: id, Name: name, Service: serviceName, Status: shown, State: status.state, Desired: desiredState, Node: node, Reason: why }),
+    search: () => `${name}\n${node}\n${status.state}\n${failureReason}`,
+    shown: () => ({ ID: id, Name: name, Service: serviceName, Status: shown, State: status.state, Desired: desiredState, Node: node, Reason: failureReason }),
   };
 }
 
-function statusOf(state: string, desired: string): RowStatus {
+function toRowStatus(state: string, desired: string): RowStatus {
   if (desired === "shutdown" || desired === "remove" || state === "complete") return "none";
   if (state === "running") return "passing";
-  return ENDED.has(state) ? "critical" : "warning";
+  return TERMINAL_STATES.has(state) ? "critical" : "warning";
 }

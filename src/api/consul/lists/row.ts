@@ -5,24 +5,26 @@ import type { RouteContext } from "../route.ts";
 
 export type RowStatus = "critical" | "warning" | "passing" | "none";
 
-/** A row before it is known whether anybody will see it: what it takes to find and sort it. */
+/**
+ * A list row. Its search text and JSON are computed lazily, because most rows are never displayed.
+ */
 export interface ListRow {
-  /** By which it is sorted among those in the same state. */
+  /** Sort key among rows with the same status. */
   readonly order: string;
   readonly status: RowStatus;
   readonly search: () => string;
   readonly shown: () => JsonValue;
 }
-export interface Listed {
+export interface ListResult {
   readonly rows: readonly ListRow[];
   readonly meta: ReadMeta;
-  /** They stand in the only order that they have. */
+  /** True if the rows are already in their only supported order. */
   readonly isSorted?: boolean;
 }
-export type List = (call: Call, context: RouteContext) => Promise<Listed>;
+export type List = (call: Call, context: RouteContext) => Promise<ListResult>;
 
-/** The worst of some checks; a status that nobody knows is as bad as critical. */
-export function worstOf(checks: readonly Check[]): { readonly status: RowStatus; readonly check: Check | undefined } {
+/** Returns the worst status and the check that has it. An unknown status counts as critical. */
+export function findWorstCheck(checks: readonly Check[]): { readonly status: RowStatus; readonly check: Check | undefined } {
   let warning: Check | undefined;
   for (const check of checks) {
     if (check.status === "warning") warning ??= check;
@@ -32,8 +34,8 @@ export function worstOf(checks: readonly Check[]): { readonly status: RowStatus;
   return { status: checks.length === 0 ? "none" : "passing", check: undefined };
 }
 
-/** Why something is not well, in one line: the check and the first line of its output. */
-export function reasonOf(check: Check | undefined): string {
+/** Formats a failing check as its name and the first line of its output. */
+export function formatCheckReason(check: Check | undefined): string {
   if (check === undefined) return "";
   const output = check.output.trimStart().split("\n", 1)[0]?.slice(0, 300) ?? "";
   return output === "" ? check.name : `${check.name}: ${output}`;

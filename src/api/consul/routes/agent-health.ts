@@ -1,100 +1,99 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { quoteJson } from "../../../lib/util/json.ts";
 import { type LocalHealth, type LocalService, writeLocalHealth, writeLocalHealths } from "../../../model/index.ts";
-import { type Answer, jsonAnswer } from "../answer.ts";
+import { type RouteResponse, jsonResponse } from "../route-response.ts";
 import type { Call } from "../call.ts";
 import { badRequest } from "../errors.ts";
-import { need } from "../guarded-agent.ts";
-import type { LocalPort } from "../ports.ts";
-import { refuseNamespace } from "../reads.ts";
-import { asked, NO_BODY, pathPart, type Route } from "../route.ts";
+import { requirePermission } from "../guarded-agent.ts";
+import type { LocalRegistry } from "../interfaces.ts";
+import { rejectNamespace } from "../reads.ts";
+import { queryParam, NO_BODY, pathParam, type Route } from "../route.ts";
 
-const FORMAT = asked("format", "text", "text for one word in place of JSON");
+const FORMAT = queryParam("format", "text", "Set to `text` to return only the status instead of JSON");
 const NODE_MAINTENANCE_ID = "_node_maintenance";
-/** What a balancer goes by, from good to bad. */
+/** Maps each health status to the HTTP status that load balancers act on. */
 const STATUS: Readonly<Record<string, number>> = { passing: 200, warning: 429, critical: 503, maintenance: 503 };
-const ANSWERS = { 200: "All is passing", 404: "Not here", 429: "Something is a warning", 503: "Something is critical, or in maintenance" };
+const RESPONSES = { 200: "All checks are passing", 404: "The service is not registered with this agent", 429: "At least one check is in the warning state", 503: "At least one check is critical, or maintenance mode is enabled" };
 
-/** Consul api-docs, agent: local service health. */
 export const agentHealthRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/agent/health/service/id/*id",
-    about: "Tell how an instance on this agent fares",
-    parameters: [pathPart("id", "The service's id"), FORMAT],
+    about: "Get the health of a local service instance by ID",
+    parameters: [pathParam("id", "The service's id"), FORMAT],
     body: NO_BODY,
-    answers: ANSWERS,
+    answers: RESPONSES,
     handle(call, { agent: { local } }) {
       if (call.rest === "") throw asInternal("Missing serviceID");
-      refuseNamespace(call);
+      rejectNamespace(call);
       const found = local.service(call.name);
       if (found === undefined) {
         const reason = `ServiceId ${call.name} not found`;
-        return answer({ status: 404, reason, body: isText(call) ? quoteJson(reason) : writeLocalHealth(undefined) });
+        return jsonHealthResponse({ status: 404, reason, body: isText(call) ? quoteJson(reason) : writeLocalHealth(undefined) });
       }
-      const health = healthOf(found.service, local);
-      return spoken(call, health.status, writeLocalHealth(health));
+      const health = getInstanceHealth(found.service, local);
+      return healthResponse(call, health.status, writeLocalHealth(health));
     },
   },
   {
     method: "GET",
     path: "/v1/agent/health/service/name/*name",
-    about: "Tell how the instances of a service on this agent fare",
-    parameters: [pathPart("name", "The service's name"), FORMAT],
+    about: "Get the health of a service's local instances by name",
+    parameters: [pathParam("name", "The service's name"), FORMAT],
     body: NO_BODY,
-    answers: ANSWERS,
+    answers: RESPONSES,
     handle(call, { agent: { local }, may }) {
       if (call.rest === "") throw asInternal("Missing service Name");
-      refuseNamespace(call);
-      need(may, may.allows("service", call.name, "read"));
-      const all = healthsOf(local, call.name);
+      rejectNamespace(call);
+      requirePermission(may, may.allows("service", call.name, "read"));
+      const all = listInstanceHealth(local, call.name);
       if (all.length === 0) {
         const reason = `ServiceName ${call.name} Not Found`;
-        return isText(call) ? text(404, reason, reason) : answer({ status: 404, reason, body: "[]" });
+        return isText(call) ? textHealthResponse(404, reason, reason) : jsonHealthResponse({ status: 404, reason, body: "[]" });
       }
-      const worst = worstOf(all.map(({ status }) => status));
-      return spoken(call, worst, writeLocalHealths([...all].sort((a, b) => badness(b.status) - badness(a.status))));
+      const worst = getWorstStatus(all.map(({ status }) => status));
+      return healthResponse(call, worst, writeLocalHealths([...all].sort((a, b) => getSeverity(b.status) - getSeverity(a.status))));
     },
   },
 ];
 
-/** Consul answers 500 to these, and calls them bad requests all the same. */
+/** Creates a "Bad request" error with status 500, to match Consul. */
 function asInternal(reason: string): KvorumError {
   return new KvorumError("internal", badRequest(reason).message);
 }
 
-function healthsOf(local: LocalPort, name: string): readonly LocalHealth[] {
+function listInstanceHealth(local: LocalRegistry, name: string): readonly LocalHealth[] {
   return local
     .services("")
     .filter(({ service }) => service === name)
-    .map((service) => healthOf(service, local));
+    .map((service) => getInstanceHealth(service, local));
 }
 
-/** By the checks of the instance and those of the node. */
-function healthOf(service: LocalService, local: LocalPort): LocalHealth {
+/** Aggregates an instance's health from its own checks and the node's. */
+function getInstanceHealth(service: LocalService, local: LocalRegistry): LocalHealth {
   const checks = local.checksOf(service.id);
   const maintained = checks.some(({ checkId }) => checkId === NODE_MAINTENANCE_ID || checkId.startsWith("_service_maintenance:"));
-  return { status: maintained ? "maintenance" : worstOf(checks.map(({ status }) => status)), service, checks };
+  return { status: maintained ? "maintenance" : getWorstStatus(checks.map(({ status }) => status)), service, checks };
 }
 
-function worstOf(statuses: readonly string[]): string {
-  return statuses.reduce((worst, status) => (badness(status) > badness(worst) ? status : worst), "passing");
+function getWorstStatus(statuses: readonly string[]): string {
+  return statuses.reduce((worst, status) => (getSeverity(status) > getSeverity(worst) ? status : worst), "passing");
 }
 
-function badness(status: string): number {
+function getSeverity(status: string): number {
   return ["passing", "warning", "critical", "maintenance"].indexOf(status);
 }
 
-function spoken(call: Call, status: string, body: string): Answer {
+function healthResponse(call: Call, status: string, body: string): RouteResponse {
   const code = STATUS[status] ?? 503;
-  return isText(call) ? text(code, status, status) : answer({ status: code, reason: status, body });
+  return isText(call) ? textHealthResponse(code, status, status) : jsonHealthResponse({ status: code, reason: status, body });
 }
 
-function answer({ status, reason, body }: { readonly status: number; readonly reason: string; readonly body: string }): Answer {
-  return jsonAnswer(body, ["X-Consul-Reason", reason], status);
+function jsonHealthResponse({ status, reason, body }: { readonly status: number; readonly reason: string; readonly body: string }): RouteResponse {
+  return jsonResponse(body, ["X-Consul-Reason", reason], status);
 }
 
-function text(status: number, reason: string, body: string): Answer {
+function textHealthResponse(status: number, reason: string, body: string): RouteResponse {
   return { status, contentType: "text/plain", headers: ["X-Consul-Reason", reason], body, json: false };
 }
 

@@ -1,17 +1,17 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { decodeServiceDefinition, withoutWrapper, writeAgentService, writeAgentServices } from "../../../model/index.ts";
-import { type Answer, emptyAnswer, jsonAnswer, plainAnswer } from "../answer.ts";
+import { decodeServiceDefinition, unwrapConfigDefinition, writeAgentService, writeAgentServices } from "../../../model/index.ts";
+import { type RouteResponse, emptyResponse, jsonResponse, textResponse } from "../route-response.ts";
 import { decodeBody, jsonBody } from "../body.ts";
 import type { Call } from "../call.ts";
-import { refuseNamespace, waitOptions } from "../reads.ts";
-import { asked, NO_BODY, pathPart, type Route, type RouteContext } from "../route.ts";
-import { maintenanceWish } from "./agent-maintenance.ts";
-import { ownRoutes, withToken } from "./agent-own.ts";
+import { rejectNamespace, waitOptions } from "../reads.ts";
+import { queryParam, NO_BODY, pathParam, type Route, type RouteContext } from "../route.ts";
+import { parseMaintenanceRequest } from "./agent-maintenance.ts";
+import { createLocalRoutes, withToken } from "./agent-local.ts";
 import { REQUEST_DECODE_FAILED } from "./catalog.ts";
 
-const ID = pathPart("id", "The service's id");
+const ID = pathParam("id", "The service's id");
 
-const own = ownRoutes({
+const localRoutes = createLocalRoutes({
   what: "service",
   id: ID,
   along: ", with its checks and its sidecar",
@@ -19,65 +19,66 @@ const own = ownRoutes({
   remove: (context, id) => context.agent.local.deregisterService(id),
 });
 
-/** Consul api-docs, agent: services. */
 export const agentServiceRoutes: readonly Route[] = [
-  own.listed,
+  localRoutes.listRoute,
   {
     method: "GET",
     path: "/v1/agent/service/*id",
     about: "Read a service of this agent",
     parameters: [
       ID,
-      asked("hash", "text", "Answer when the service has another hash than this, or when `wait` is over"),
-      asked("wait", "duration", "How long"),
+      queryParam("hash", "text", "Block until the service's content hash differs from this value or `wait` elapses"),
+      queryParam("wait", "duration", "Maximum time to block with `hash`"),
     ],
     body: NO_BODY,
-    answers: { 200: "The service, with its hash", 404: "There is none" },
+    answers: { 200: "The service, with its hash", 404: "The service does not exist" },
     async handle(call, context) {
-      refuseNamespace(call);
+      rejectNamespace(call);
       const { maxWaitMs } = waitOptions(call, context);
       const hash = call.query.get("hash");
-      if (hash !== "" && context.agent.local.service(call.name)?.hash === hash) await changed(call, context, maxWaitMs);
+      if (hash !== "" && context.agent.local.service(call.name)?.hash === hash) await waitForServiceChange(call, context, maxWaitMs);
       const found = context.agent.local.service(call.name);
-      if (found === undefined) return plainAnswer(404, `unknown service ID: ${call.name}`);
-      return jsonAnswer(writeAgentService(found.service, found.hash), ["X-Consul-Contenthash", found.hash]);
+      if (found === undefined) return textResponse(404, `unknown service ID: ${call.name}`);
+      return jsonResponse(writeAgentService(found.service, found.hash), ["X-Consul-Contenthash", found.hash]);
     },
   },
   {
     method: "PUT",
     path: "/v1/agent/service/register",
     about: "Register a service with this agent, with its checks and its sidecar",
-    parameters: [asked("replace-existing-checks", "boolean", "Take out the checks that the service had and the body does not name")],
+    parameters: [queryParam("replace-existing-checks", "boolean", "Deregister the service's existing checks that are not in the request body")],
     body: jsonBody("Name, ID, Kind, Tags, Address, TaggedAddresses, Meta, Port, Weights, EnableTagOverride, Check, Checks, Proxy, Connect, Token"),
-    answers: { 200: "Nothing: it is registered, and the catalog will follow", 400: "A field is at fault", 500: "It is not allowed" },
+    answers: { 200: "The service is registered and will be synced to the catalog", 400: "A field is invalid", 500: "The registration is not allowed" },
     async handle(call, context) {
-      refuseNamespace(call);
-      const said = decodeBody(call.body, (body) => decodeServiceDefinition(withoutWrapper(body, "service")), REQUEST_DECODE_FAILED);
+      rejectNamespace(call);
+      const definition = decodeBody(call.body, (body) => decodeServiceDefinition(unwrapConfigDefinition(body, "service")), REQUEST_DECODE_FAILED);
       const replace = call.query.get("replace-existing-checks");
       const replaceExistingChecks = call.query.has("replace-existing-checks") && (replace === "" || replace === "true");
-      await context.agent.local.registerService(withToken(said, call), { replaceExistingChecks });
-      return emptyAnswer(200);
+      await context.agent.local.registerService(withToken(definition, call), { replaceExistingChecks });
+      return emptyResponse(200);
     },
   },
-  own.takenOut,
+  localRoutes.deregisterRoute,
   {
     method: "PUT",
     path: "/v1/agent/service/maintenance/*id",
-    about: "Put a service into maintenance, or out of it",
-    parameters: [ID, asked("enable", "boolean", "In, or out"), asked("reason", "text", "A word for people")],
+    about: "Enable or disable maintenance mode for a service",
+    parameters: [ID, queryParam("enable", "boolean", "true to enable maintenance mode, false to disable it"), queryParam("reason", "text", "A human-readable reason")],
     body: NO_BODY,
-    answers: { 200: "Nothing: it is done", 400: "A parameter is at fault", 404: "There is no such service" },
-    async handle(call, context): Promise<Answer> {
+    answers: { 200: "Maintenance mode was updated", 400: "A parameter is invalid", 404: "The service does not exist" },
+    async handle(call, context): Promise<RouteResponse> {
       if (call.rest === "") throw new KvorumError("bad-request", "Missing service ID");
-      refuseNamespace(call);
-      await context.agent.local.serviceMaintenance(call.name, maintenanceWish(call));
-      return emptyAnswer(200);
+      rejectNamespace(call);
+      await context.agent.local.serviceMaintenance(call.name, parseMaintenanceRequest(call));
+      return emptyResponse(200);
     },
   },
 ];
 
-/** Waits until the service is another one or none, the time is over, or the client has gone. */
-function changed(call: Call, { agent, platform }: RouteContext, maxWaitMs: number): Promise<void> {
+/**
+ * Waits until the service changes or is removed, the timeout elapses, or the client disconnects.
+ */
+function waitForServiceChange(call: Call, { agent, platform }: RouteContext, maxWaitMs: number): Promise<void> {
   return new Promise((resolve) => {
     const done = (): void => {
       watching[Symbol.dispose]();

@@ -9,38 +9,38 @@ import {
   writeNodes,
   writeServiceNodes,
   writeServiceTags,
-  writeTexts,
+  writeStringList,
 } from "../../../model/index.ts";
-import { type Answer, jsonAnswer, plainAnswer, TRUE } from "../answer.ts";
+import { type RouteResponse, jsonResponse, textResponse, TRUE_RESPONSE } from "../route-response.ts";
 import { decodeBody, jsonBody } from "../body.ts";
-import { cacheWish } from "../cache-control.ts";
-import { askCached, CACHE_PARAMETERS, sourceHeaders } from "../cached.ts";
+import { parseCacheControl } from "../cache-control.ts";
+import { readThroughCache, CACHE_PARAMETERS, buildCacheHeaders } from "../cached.ts";
 import type { Call } from "../call.ts";
-import { removalHeaders, warned } from "../live-agent.ts";
+import { getNodeRemovalHeaders, addLiveAgentWarning } from "../live-agent.ts";
 import {
-  ask,
+  readBackend,
   checkConsistency,
-  datacenterOf,
+  getTargetDatacenter,
   effectiveHeaders,
   nodeMeta,
   READ_PARAMETERS,
-  readAnswer,
+  withReadErrorHeaders,
   readOptions,
-  refuseNamespace,
+  rejectNamespace,
   WRITE_PARAMETERS,
 } from "../reads.ts";
-import { asked, NO_BODY, type Parameter, pathPart, type Route, type RouteContext } from "../route.ts";
-import { translatedFrom, translatedInstance, translatedNode, translatedService, translatesFrom } from "../translated.ts";
+import { queryParam, NO_BODY, type Parameter, pathParam, type Route, type RouteContext } from "../route.ts";
+import { translateIfRemote, translateInstance, translateNode, translateService, needsWanTranslation } from "../translate-addresses.ts";
 
-const NODE = pathPart("node", "The node's name or id");
-const SERVICE = pathPart("service", "The service's name");
-const META = asked("node-meta", "text", "name:value that the node must have; may be given several times");
-const NEAR = asked("near", "text", "Sort by distance from this node");
-const FILTER = asked("filter", "text", "An expression that entries must meet");
-const TAG = asked("tag", "text", "A tag that instances must have; may be given several times");
+const NODE = pathParam("node", "The node's name or id");
+const SERVICE = pathParam("service", "The service's name");
+const META = queryParam("node-meta", "text", "Filter by node metadata, as name:value. Can be repeated");
+const NEAR = queryParam("near", "text", "Sort by estimated round-trip time from this node");
+const FILTER = queryParam("filter", "text", "A filter expression that entries must match");
+const TAG = queryParam("tag", "text", "Filter instances by tag. Can be repeated");
 
-/** Why options of a read cannot be met, of an endpoint that does not stop at that. */
-function consistencyRefusal(call: Call, context: RouteContext): string | undefined {
+/** Returns the error message for invalid read options instead of throwing it. */
+function getConsistencyError(call: Call, context: RouteContext): string | undefined {
   try {
     checkConsistency(call, context);
     return undefined;
@@ -50,50 +50,49 @@ function consistencyRefusal(call: Call, context: RouteContext): string | undefin
   }
 }
 
-/** Parameters of reads that give instances of a service. */
+/** Parameters of reads that return service instances. */
 export const INSTANCE_PARAMETERS: readonly Parameter[] = [SERVICE, TAG, META, NEAR, FILTER, ...CACHE_PARAMETERS, ...READ_PARAMETERS];
 
-/** Consul api-docs, catalog. */
 export const catalogRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/catalog/register",
-    about: "Write a node, and with it a service and checks",
+    about: "Register or update a node, and optionally a service and checks",
     parameters: WRITE_PARAMETERS,
     body: jsonBody("Node, Address, ID, TaggedAddresses, NodeMeta, Service, Check, Checks, SkipNodeUpdate"),
     answers: {
-      200: "true; with X-Kvorum-Warning when the node has a live agent, which has the last word on it",
-      400: "The body cannot be read",
-      500: "A field is at fault",
+      200: "true. X-Kvorum-Warning is set if the node has a live agent, which may overwrite the change",
+      400: "The request body is invalid",
+      500: "A field is invalid",
     },
     async handle(call, context) {
-      refuseNamespace(call);
-      const said = catalogBody(call, decodeRegistration);
-      const datacenter = datacenterOf(call, context, said.datacenter);
-      const registration = { ...said.registration, node: { ...said.registration.node, datacenter: datacenter || context.config.datacenter } };
-      const options = { datacenter, token: said.token || call.token };
+      rejectNamespace(call);
+      const input = decodeCatalogBody(call, decodeRegistration);
+      const datacenter = getTargetDatacenter(call, context, input.datacenter);
+      const registration = { ...input.registration, node: { ...input.registration.node, datacenter: datacenter || context.config.datacenter } };
+      const options = { datacenter, token: input.token || call.token };
       await context.backend.call("Catalog.Register", { registration, options });
-      return warned(TRUE, context, [registration.node.node], options);
+      return addLiveAgentWarning(TRUE_RESPONSE, context, [registration.node.node], options);
     },
   },
   {
     method: "PUT",
     path: "/v1/catalog/deregister",
-    about: "Remove a check, a service with its checks, or a node with all on it",
+    about: "Deregister a check, a service with its checks, or a node with all its services and checks",
     parameters: WRITE_PARAMETERS,
     body: jsonBody("Node, ServiceID, CheckID"),
     answers: {
-      200: "true, also when there was nothing; with X-Kvorum-Warning when a whole node has a live agent, which brings it back",
-      400: "The body cannot be read",
+      200: "true, even if nothing matched. X-Kvorum-Warning is set if a deregistered node has a live agent, which will re-register it",
+      400: "The request body is invalid",
     },
     async handle(call, context) {
-      refuseNamespace(call);
-      const { datacenter, token, ...what } = catalogBody(call, decodeDeregistration);
-      const options = { datacenter: datacenterOf(call, context, datacenter), token: token || call.token };
+      rejectNamespace(call);
+      const { datacenter, token, ...what } = decodeCatalogBody(call, decodeDeregistration);
+      const options = { datacenter: getTargetDatacenter(call, context, datacenter), token: token || call.token };
       const wholeNode = what.serviceId === "" && what.checkId === "";
-      const headers = wholeNode && what.node !== "" ? await removalHeaders(context, what.node, options) : [];
+      const headers = wholeNode && what.node !== "" ? await getNodeRemovalHeaders(context, what.node, options) : [];
       await context.backend.call("Catalog.Deregister", { ...what, options });
-      return headers.length === 0 ? TRUE : { ...TRUE, headers };
+      return headers.length === 0 ? TRUE_RESPONSE : { ...TRUE_RESPONSE, headers };
     },
   },
   {
@@ -102,19 +101,19 @@ export const catalogRoutes: readonly Route[] = [
     about: "List the datacenters, nearest first",
     parameters: CACHE_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "A list of names", 400: "A parameter is at fault; the list follows all the same" },
+    answers: { 200: "A list of names", 400: "A parameter is invalid; the list still follows the error message" },
     async handle(call, context) {
       const { cache } = context;
-      const wish = cacheWish(call);
-      const refusal = consistencyRefusal(call, context);
-      if (refusal !== undefined) {
-        const list = writeTexts(await context.backend.call("Catalog.Datacenters", {}));
-        // Consul goes on after refusing: the list follows its words.
-        return plainAnswer(400, refusal + (context.config.alwaysPretty || call.query.has("pretty") ? `${indentJson(list)}\n` : list));
+      const cacheControl = parseCacheControl(call);
+      const errorMessage = getConsistencyError(call, context);
+      if (errorMessage !== undefined) {
+        const list = writeStringList(await context.backend.call("Catalog.Datacenters", {}));
+        // Consul does not stop after this error, so the list follows the message.
+        return textResponse(400, errorMessage + (context.config.alwaysPretty || call.query.has("pretty") ? `${indentJson(list)}\n` : list));
       }
-      if (cache === undefined || !call.query.has("cached")) return jsonAnswer(writeTexts(await context.backend.call("Catalog.Datacenters", {})));
-      const { answer, hit, ageMs } = await cache.get("Catalog.Datacenters", {}, wish, call.onGone);
-      return jsonAnswer(writeTexts(answer), sourceHeaders(hit, ageMs));
+      if (cache === undefined || !call.query.has("cached")) return jsonResponse(writeStringList(await context.backend.call("Catalog.Datacenters", {})));
+      const { answer, hit, ageMs } = await cache.get("Catalog.Datacenters", {}, cacheControl, call.onGone);
+      return jsonResponse(writeStringList(answer), buildCacheHeaders(hit, ageMs));
     },
   },
   {
@@ -126,9 +125,9 @@ export const catalogRoutes: readonly Route[] = [
     answers: { 200: "A list of nodes" },
     handle(call, context) {
       const options = readOptions(call, context);
-      return readAnswer(async () => {
-        const { value, meta } = await ask(call, context, "Catalog.Nodes", { nodeMeta: nodeMeta(call), near: nearOf(call, context), options });
-        return jsonAnswer(writeNodes(translatedFrom(context, options.datacenter, value, translatedNode)), effectiveHeaders(meta, options.consistency));
+      return withReadErrorHeaders(async () => {
+        const { value, meta } = await readBackend(call, context, "Catalog.Nodes", { nodeMeta: nodeMeta(call), near: getNearParam(call, context), options });
+        return jsonResponse(writeNodes(translateIfRemote(context, options.datacenter, value, translateNode)), effectiveHeaders(meta, options.consistency));
       });
     },
   },
@@ -138,26 +137,26 @@ export const catalogRoutes: readonly Route[] = [
     about: "List the names of all services with their tags",
     parameters: [META, ...CACHE_PARAMETERS, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "Tags by name of service" },
+    answers: { 200: "A map of service names to tags" },
     handle(call, context) {
-      refuseNamespace(call);
+      rejectNamespace(call);
       const options = readOptions(call, context);
-      return readAnswer(async () => {
-        const { read, source } = await askCached(call, context, "Catalog.Services", { nodeMeta: nodeMeta(call), options });
-        return jsonAnswer(writeServiceTags(read.value), [...source, ...effectiveHeaders(read.meta, options.consistency)]);
+      return withReadErrorHeaders(async () => {
+        const { read, source } = await readThroughCache(call, context, "Catalog.Services", { nodeMeta: nodeMeta(call), options });
+        return jsonResponse(writeServiceTags(read.value), [...source, ...effectiveHeaders(read.meta, options.consistency)]);
       });
     },
   },
-  instances("/v1/catalog/service/*service", "List the instances of a service", false),
-  instances("/v1/catalog/connect/*service", "List what stands for a service in the mesh: proxies and instances that speak Connect themselves", true),
-  ofNode("/v1/catalog/node/*node", "Read a node with its services by id", writeNodeServices),
-  ofNode("/v1/catalog/node-services/*node", "Read a node with its services as a list", writeNodeServiceList),
+  createInstancesRoute("/v1/catalog/service/*service", "List the instances of a service", false),
+  createInstancesRoute("/v1/catalog/connect/*service", "List a service's mesh-capable instances: proxies and Connect-native instances", true),
+  createNodeRoute("/v1/catalog/node/*node", "Read a node with its services by id", writeNodeServices),
+  createNodeRoute("/v1/catalog/node-services/*node", "Read a node with its services as a list", writeNodeServiceList),
 ];
 
 export const REQUEST_DECODE_FAILED = "Request decode failed: ";
 
-/** Consul's catalog says more of one field that only its other edition has. */
-function catalogBody<T>(call: Call, decode: (body: JsonValue) => T): T {
+/** Decodes a catalog request body. An unknown `Namespace` field gets Consul's Enterprise hint. */
+function decodeCatalogBody<T>(call: Call, decode: (body: JsonValue) => T): T {
   try {
     return decodeBody(call.body, decode, REQUEST_DECODE_FAILED);
   } catch (error) {
@@ -166,24 +165,24 @@ function catalogBody<T>(call: Call, decode: (body: JsonValue) => T): T {
   }
 }
 
-/** `near=_agent` is this agent's own node. */
-export function nearOf(call: Call, context: RouteContext): string {
+/** Returns the `near` parameter, resolving `_agent` to this agent's node name. */
+export function getNearParam(call: Call, context: RouteContext): string {
   const near = call.query.get("near");
   return near === "_agent" ? context.config.nodeName : near;
 }
 
-/** The part behind the route's path. Throws status 400 with Consul's words when it is empty. */
+/** Returns the path parameter. Throws a 400 error with Consul's message if it is empty. */
 export function requiredName(call: Call, what: string): string {
   if (call.rest === "") throw new BadRequestError(`Missing ${what}`);
   return call.name;
 }
 
-/** What stands for a service in the mesh is not asked for tags, as in Consul. */
-export function tagsOf(call: Call, connect: boolean): readonly string[] {
+/** Returns the tag filters. As in Consul, Connect queries ignore them. */
+export function getTagParams(call: Call, connect: boolean): readonly string[] {
   return connect ? [] : call.query.all("tag");
 }
 
-function instances(path: Route["path"], about: string, connect: boolean): Route {
+function createInstancesRoute(path: Route["path"], about: string, connect: boolean): Route {
   return {
     method: "GET",
     path,
@@ -191,37 +190,37 @@ function instances(path: Route["path"], about: string, connect: boolean): Route 
     parameters: INSTANCE_PARAMETERS,
     body: NO_BODY,
     answers: { 200: "A list of instances", 400: "A parameter is at fault" },
-    handle(call, context): Promise<Answer> {
-      refuseNamespace(call);
+    handle(call, context): Promise<RouteResponse> {
+      rejectNamespace(call);
       const options = readOptions(call, context);
       const service = requiredName(call, "service name");
-      const request = { service, connect, tags: tagsOf(call, connect), nodeMeta: nodeMeta(call), near: nearOf(call, context), options };
-      return readAnswer(async () => {
-        const { read, source } = await askCached(call, context, "Catalog.ServiceNodes", request);
-        const found = translatedFrom(context, options.datacenter, read.value, translatedInstance);
-        return jsonAnswer(writeServiceNodes(found), [...source, ...effectiveHeaders(read.meta, options.consistency)]);
+      const request = { service, connect, tags: getTagParams(call, connect), nodeMeta: nodeMeta(call), near: getNearParam(call, context), options };
+      return withReadErrorHeaders(async () => {
+        const { read, source } = await readThroughCache(call, context, "Catalog.ServiceNodes", request);
+        const found = translateIfRemote(context, options.datacenter, read.value, translateInstance);
+        return jsonResponse(writeServiceNodes(found), [...source, ...effectiveHeaders(read.meta, options.consistency)]);
       });
     },
   };
 }
 
-function ofNode(path: Route["path"], about: string, write: typeof writeNodeServiceList): Route {
+function createNodeRoute(path: Route["path"], about: string, write: typeof writeNodeServiceList): Route {
   return {
     method: "GET",
     path,
     about,
     parameters: [NODE, FILTER, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "The node, or null where there is none" },
-    handle(call, context): Promise<Answer> {
-      refuseNamespace(call);
+    answers: { 200: "The node, or null if it does not exist" },
+    handle(call, context): Promise<RouteResponse> {
+      rejectNamespace(call);
       const options = readOptions(call, context);
       const node = requiredName(call, "node name");
-      return readAnswer(async () => {
-        const { value, meta } = await ask(call, context, "Catalog.NodeServices", { node, options });
-        const far = value !== undefined && translatesFrom(context, options.datacenter);
-        const found = far ? { node: translatedNode(value.node), services: value.services.map(translatedService) } : value;
-        return jsonAnswer(write(found, options.filter !== ""), effectiveHeaders(meta, options.consistency));
+      return withReadErrorHeaders(async () => {
+        const { value, meta } = await readBackend(call, context, "Catalog.NodeServices", { node, options });
+        const shouldTranslate = value !== undefined && needsWanTranslation(context, options.datacenter);
+        const found = shouldTranslate ? { node: translateNode(value.node), services: value.services.map(translateService) } : value;
+        return jsonResponse(write(found, options.filter !== ""), effectiveHeaders(meta, options.consistency));
       });
     },
   };

@@ -1,14 +1,14 @@
 import { decodeCoordinateUpdate, type NodeCoordinate, writeCoordinates, writeDatacenterCoordinates } from "../../../model/index.ts";
-import { emptyAnswer, jsonAnswer, metaHeaders } from "../answer.ts";
+import { emptyResponse, jsonResponse, metaHeaders } from "../route-response.ts";
 import { decodeBody, jsonBody } from "../body.ts";
 import type { Call } from "../call.ts";
-import { ask, datacenterOf, READ_PARAMETERS, readAnswer, readOptions, WRITE_PARAMETERS } from "../reads.ts";
-import { asked, NO_BODY, pathPart, type Route } from "../route.ts";
+import { readBackend, getTargetDatacenter, READ_PARAMETERS, withReadErrorHeaders, readOptions, WRITE_PARAMETERS } from "../reads.ts";
+import { queryParam, NO_BODY, pathParam, type Route } from "../route.ts";
 import { REQUEST_DECODE_FAILED } from "./catalog.ts";
 
-const SEGMENT = asked("segment", "text", "Only those of this network segment; empty for the one that everybody is in");
+const SEGMENT = queryParam("segment", "text", "Filter by network segment. An empty value selects the default segment");
 
-/** Consul api-docs, coordinate: where the nodes are in the network. */
+/** Routes for network coordinates. */
 export const coordinateRoutes: readonly Route[] = [
   {
     method: "GET",
@@ -16,9 +16,9 @@ export const coordinateRoutes: readonly Route[] = [
     about: "List the servers of all datacenters with their coordinates in the WAN pool",
     parameters: [],
     body: NO_BODY,
-    answers: { 200: "For every datacenter its servers" },
+    answers: { 200: "The servers of each datacenter" },
     async handle(_call, context) {
-      return jsonAnswer(writeDatacenterCoordinates(await context.backend.call("Coordinate.Datacenters", {})));
+      return jsonResponse(writeDatacenterCoordinates(await context.backend.call("Coordinate.Datacenters", {})));
     },
   },
   {
@@ -30,9 +30,9 @@ export const coordinateRoutes: readonly Route[] = [
     answers: { 200: "A list of coordinates" },
     handle(call, context) {
       const options = readOptions(call, context);
-      return readAnswer(async () => {
-        const { value, meta } = await ask(call, context, "Coordinate.ListNodes", { options });
-        return jsonAnswer(writeCoordinates(ofSegment(call, value)), metaHeaders(meta));
+      return withReadErrorHeaders(async () => {
+        const { value, meta } = await readBackend(call, context, "Coordinate.ListNodes", { options });
+        return jsonResponse(writeCoordinates(filterBySegment(call, value)), metaHeaders(meta));
       });
     },
   },
@@ -40,33 +40,34 @@ export const coordinateRoutes: readonly Route[] = [
     method: "GET",
     path: "/v1/coordinate/node/*node",
     about: "Read the coordinates of a node",
-    parameters: [pathPart("node", "The node's name"), SEGMENT, ...READ_PARAMETERS],
+    parameters: [pathParam("node", "The node's name"), SEGMENT, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "Its coordinates, one a segment", 404: "None is known" },
+    answers: { 200: "The node's coordinates, one per segment", 404: "The node has no known coordinates" },
     handle(call, context) {
       const options = readOptions(call, context);
-      return readAnswer(async () => {
-        const { value, meta } = await ask(call, context, "Coordinate.Node", { node: call.name, options });
-        const found = ofSegment(call, value).map((one) => ({ ...one, node: call.name })); // as it was asked for
-        return found.length === 0 ? emptyAnswer(404) : jsonAnswer(writeCoordinates(found), metaHeaders(meta));
+      return withReadErrorHeaders(async () => {
+        const { value, meta } = await readBackend(call, context, "Coordinate.Node", { node: call.name, options });
+        // Echo the name as requested.
+        const found = filterBySegment(call, value).map((one) => ({ ...one, node: call.name }));
+        return found.length === 0 ? emptyResponse(404) : jsonResponse(writeCoordinates(found), metaHeaders(meta));
       });
     },
   },
   {
     method: "PUT",
     path: "/v1/coordinate/update",
-    about: "Write the coordinate of a node; it is seen some seconds later",
+    about: "Update a node's coordinate; the change becomes visible after a few seconds",
     parameters: WRITE_PARAMETERS,
     body: jsonBody("Node, Segment, Coord"),
-    answers: { 200: "Nothing: it was taken", 400: "The body cannot be read", 500: "It is no coordinate" },
+    answers: { 200: "The update was accepted", 400: "The request body is invalid", 500: "The coordinate is invalid" },
     async handle(call, context) {
       const { datacenter, token, update } = decodeBody(call.body, decodeCoordinateUpdate, REQUEST_DECODE_FAILED);
-      await context.backend.call("Coordinate.Update", { update, options: { datacenter: datacenterOf(call, context, datacenter), token: token || call.token } });
-      return emptyAnswer(200);
+      await context.backend.call("Coordinate.Update", { update, options: { datacenter: getTargetDatacenter(call, context, datacenter), token: token || call.token } });
+      return emptyResponse(200);
     },
   },
 ];
 
-function ofSegment(call: Call, coordinates: readonly NodeCoordinate[]): readonly NodeCoordinate[] {
+function filterBySegment(call: Call, coordinates: readonly NodeCoordinate[]): readonly NodeCoordinate[] {
   return call.query.has("segment") ? coordinates.filter(({ segment }) => segment === call.query.get("segment")) : coordinates;
 }

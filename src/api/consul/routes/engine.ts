@@ -1,54 +1,57 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import { ANONYMOUS_SECRET, type EngineRequest, type EngineResponse } from "../../../model/index.ts";
-import { type Answer, bytesAnswer, emptyAnswer, jsonAnswer, metaHeaders } from "../answer.ts";
+import { type RouteResponse, bytesResponse, emptyResponse, jsonResponse, metaHeaders } from "../route-response.ts";
 import { decodeBody, jsonBody } from "../body.ts";
 import type { Call } from "../call.ts";
-import { need } from "../guarded-agent.ts";
-import { enginePathOf } from "../privileges.ts";
-import { ask, readOptions, writeOptions } from "../reads.ts";
-import { asked, NO_BODY, pathPart, type Route, type RouteContext } from "../route.ts";
+import { requirePermission } from "../guarded-agent.ts";
+import { getEnginePath } from "../privileges.ts";
+import { readBackend, readOptions, writeOptions } from "../reads.ts";
+import { queryParam, NO_BODY, pathParam, type Route, type RouteContext } from "../route.ts";
 
-const ABOUT: Readonly<Record<"GET" | "POST" | "DELETE", string>> = {
-  GET: "Read services, tasks, nodes, secrets, configs and networks of the cluster, as Docker's Engine API has them",
-  POST: "Create and update them; `swarm/init`, `swarm/join` and `swarm/leave` change this agent's place in a swarm",
-  DELETE: "Remove them",
+const SUMMARIES: Readonly<Record<"GET" | "POST" | "DELETE", string>> = {
+  GET: "Read the cluster's services, tasks, nodes, secrets, configs and networks in Docker Engine API format",
+  POST: "Create or update swarm objects; `swarm/init`, `swarm/join` and `swarm/leave` change this agent's swarm membership",
+  DELETE: "Delete a swarm object",
 };
 
-/** The cluster's part of Docker's Engine API (1.41), for programs that know the agent by its HTTP address. Statuses and texts are Docker's. */
+/**
+ * Exposes the swarm endpoints of the Docker Engine API (1.41) on the agent's HTTP address. Status
+ * codes and messages match Docker's.
+ */
 export const engineRoutes: readonly Route[] = (["GET", "POST", "DELETE"] as const).map((method) => ({
   method,
   path: "/v1/engine/*path" as const,
-  about: ABOUT[method],
+  about: SUMMARIES[method],
   parameters: [
-    pathPart("path", "As behind the version in Docker's own paths, such as services/create"),
-    asked("token", "text", "Token to be judged by"),
+    pathParam("path", "The Engine API path without the version prefix, such as services/create"),
+    queryParam("token", "text", "The ACL token for the request"),
     ...(method === "GET"
       ? [
-          asked("index", "integer", "Of `services`, `tasks` and `nodes`: answer when one of them has changed since this index, or when `wait` is over"),
-          asked("wait", "duration", "How long to hold the answer for `index`; 5m when left out, 10m at most"),
+          queryParam("index", "integer", "For `services`, `tasks` and `nodes`: block until the list changes after this index or `wait` elapses"),
+          queryParam("wait", "duration", "Maximum time to block with `index`. Defaults to 5m and is capped at 10m"),
         ]
       : []),
   ],
-  body: method === "POST" ? jsonBody("As Docker's Engine API has it") : NO_BODY,
-  answers: { 200: "As Docker's Engine API has it; a refusal is an object with `message`", 403: "The caller may not administer the swarm" },
-  handle,
+  body: method === "POST" ? jsonBody("The request body defined by the Docker Engine API") : NO_BODY,
+  answers: { 200: "The response defined by the Docker Engine API. Errors are objects with a `message` field", 403: "The caller is not allowed to administer the swarm" },
+  handle: handleEngineRequest,
 }));
 
-/** Lists that a reader can wait on, as on every other read. */
-const WAITED: Readonly<Record<string, "Swarm.Services" | "Swarm.Tasks" | "Swarm.Nodes">> = {
+/** List endpoints that support blocking queries. */
+const BLOCKING_LISTS: Readonly<Record<string, "Swarm.Services" | "Swarm.Tasks" | "Swarm.Nodes">> = {
   "/services": "Swarm.Services",
   "/tasks": "Swarm.Tasks",
   "/nodes": "Swarm.Nodes",
 };
 
-/** What changes the place of the agent itself. */
-const PLACE = new Set(["/swarm/init", "/swarm/join", "/swarm/leave"]);
+/** Endpoints that change this agent's swarm membership. */
+const MEMBERSHIP_PATHS = new Set(["/swarm/init", "/swarm/join", "/swarm/leave"]);
 
-async function handle(call: Call, context: RouteContext): Promise<Answer> {
+async function handleEngineRequest(call: Call, context: RouteContext): Promise<RouteResponse> {
   const request: EngineRequest = {
     method: call.method,
-    path: enginePathOf(call),
+    path: getEnginePath(call),
     query: /\?(.*)$/s.exec(call.source.url)?.[1] ?? "",
     version: "1.41",
     body: call.body.length === 0 ? undefined : decodeBody(call.body, (value: JsonValue) => value, "invalid JSON: "),
@@ -57,42 +60,48 @@ async function handle(call: Call, context: RouteContext): Promise<Answer> {
     acceptsBytes: true,
   };
   const { swarm } = context.agent;
-  const token = swarm?.needsNoToken(request) === true ? call.token : await tokenFor(request, call, context);
-  const gone = new AbortController();
-  const logs = await swarm?.logs(request, { token, signal: gone.signal });
+  const token = swarm?.needsNoToken(request) === true ? call.token : await authorizeEngineRequest(request, call, context);
+  const disconnect = new AbortController();
+  const logs = await swarm?.logs(request, { token, signal: disconnect.signal });
   if (logs !== undefined && "chunks" in logs) {
-    call.onGone(() => gone.abort());
-    return bytesAnswer("application/vnd.docker.raw-stream", logs);
+    call.onGone(() => disconnect.abort());
+    return bytesResponse("application/vnd.docker.raw-stream", logs);
   }
-  if (logs !== undefined) return shown(logs);
+  if (logs !== undefined) return toRouteResponse(logs);
   // These requests restart the agent inside its process, and the client needs their real outcome.
-  if (PLACE.has(request.path) || request.path === "/swarm/unlock") call.source.surviveRestart?.();
-  const own = swarm?.answer(request, token);
-  if (own !== undefined) return shown(await own);
-  const waited = call.method === "GET" ? WAITED[request.path] : undefined;
-  // the list is read after its index, and may be newer: nobody misses a change
-  const headers = waited === undefined ? [] : metaHeaders((await ask(call, context, waited, { indexOnly: true, options: readOptions(call, context) })).meta);
+  if (MEMBERSHIP_PATHS.has(request.path) || request.path === "/swarm/unlock") call.source.surviveRestart?.();
+  const localResponse = swarm?.answer(request, token);
+  if (localResponse !== undefined) return toRouteResponse(await localResponse);
+  const blockingMethod = call.method === "GET" ? BLOCKING_LISTS[request.path] : undefined;
+  // Read the index before the list. The list may then be newer than the index, but the client never
+  // misses a change.
+  const headers = blockingMethod === undefined ? [] : metaHeaders((await readBackend(call, context, blockingMethod, { indexOnly: true, options: readOptions(call, context) })).meta);
   const response = await context.backend.call("Swarm.Request", { request, options: writeOptions(call, context) });
-  return shown((await swarm?.refine?.(request, response)) ?? response, headers);
+  return toRouteResponse((await swarm?.refine?.(request, response)) ?? response, headers);
 }
 
-/** The token to ask the cluster with. Throws `permission-denied`. */
-async function tokenFor({ method, path }: EngineRequest, { token }: Call, { config, access }: RouteContext): Promise<string> {
+/**
+ * Authorizes the request and returns the token to use for cluster calls. Throws
+ * `permission-denied`.
+ */
+async function authorizeEngineRequest({ method, path }: EngineRequest, { token }: Call, { config, access }: RouteContext): Promise<string> {
   if (!config.accessControl) return token;
   try {
     const may = await access.authorizer(token);
     const isAllowed = may.allowsGlobal("operator", method === "GET" && path !== "/swarm/unlockkey" ? "read" : "write");
-    // An agent that is in no cluster has nobody to ask: whoever manages it decides where it belongs.
-    need(may, isAllowed || (PLACE.has(path) && may.allows("agent", config.nodeName, "write")));
+    // An agent outside a cluster has no servers to consult, so `agent:write` is enough to change
+    // its membership.
+    requirePermission(may, isAllowed || (MEMBERSHIP_PATHS.has(path) && may.allows("agent", config.nodeName, "write")));
     return token;
   } catch (error) {
-    // Whether this agent is in a cluster, and as what, everybody may know: whoever makes it join one has no token there yet.
+    // Swarm membership and role are public, because a user who is about to join a cluster has no
+    // token for it yet.
     if (method === "GET" && path === "/info" && error instanceof KvorumError && error.code === "permission-denied") return ANONYMOUS_SECRET;
     throw error;
   }
 }
 
-function shown({ status, body }: EngineResponse, headers: string[] = []): Answer {
-  if (body instanceof Uint8Array) return jsonAnswer(body, headers, status);
-  return body === undefined ? emptyAnswer(status) : jsonAnswer(writeJson(body as JsonValue), headers, status);
+function toRouteResponse({ status, body }: EngineResponse, headers: string[] = []): RouteResponse {
+  if (body instanceof Uint8Array) return jsonResponse(body, headers, status);
+  return body === undefined ? emptyResponse(status) : jsonResponse(writeJson(body as JsonValue), headers, status);
 }

@@ -1,43 +1,42 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
-import { type Check, type CheckedInstance, type Read, type ReadOptions, writeCheckedInstances, writeCheckList } from "../../../model/index.ts";
-import { type Answer, jsonAnswer } from "../answer.ts";
-import { askCached } from "../cached.ts";
+import { type Check, type CheckedInstance, type ReadResponse, type ReadOptions, writeCheckedInstances, writeCheckList } from "../../../model/index.ts";
+import { type RouteResponse, jsonResponse } from "../route-response.ts";
+import { readThroughCache } from "../cached.ts";
 import type { Call } from "../call.ts";
 import { parseBool } from "../numbers.ts";
-import { ask, effectiveHeaders, nodeMeta, READ_PARAMETERS, readAnswer, readOptions, refuseNamespace } from "../reads.ts";
-import { asked, NO_BODY, type Parameter, pathPart, type Route, type RouteContext } from "../route.ts";
-import { translatedFrom, translatedInstance } from "../translated.ts";
-import { INSTANCE_PARAMETERS, nearOf, requiredName, tagsOf } from "./catalog.ts";
+import { readBackend, effectiveHeaders, nodeMeta, READ_PARAMETERS, withReadErrorHeaders, readOptions, rejectNamespace } from "../reads.ts";
+import { queryParam, NO_BODY, type Parameter, pathParam, type Route, type RouteContext } from "../route.ts";
+import { translateIfRemote, translateInstance } from "../translate-addresses.ts";
+import { INSTANCE_PARAMETERS, getNearParam, requiredName, getTagParams } from "./catalog.ts";
 
-const META = asked("node-meta", "text", "name:value that the node must have; may be given several times");
-const NEAR = asked("near", "text", "Sort by distance from this node");
-const FILTER = asked("filter", "text", "An expression that entries must meet");
+const META = queryParam("node-meta", "text", "Filter by node metadata, as name:value. Can be repeated");
+const NEAR = queryParam("near", "text", "Sort by estimated round-trip time from this node");
+const FILTER = queryParam("filter", "text", "A filter expression that entries must match");
 
-/** Consul api-docs, health. */
 export const healthRoutes: readonly Route[] = [
-  checks({
+  createChecksRoute({
     path: "/v1/health/node/*node",
     about: "List the checks of a node",
-    parameters: [pathPart("node", "The node's name"), FILTER, ...READ_PARAMETERS],
+    parameters: [pathParam("node", "The node's name"), FILTER, ...READ_PARAMETERS],
     missing: "node name",
-    read: (node, options, call, context) => ask(call, context, "Health.Node", { node, options }),
+    read: (node, options, call, context) => readBackend(call, context, "Health.Node", { node, options }),
   }),
-  checks({
+  createChecksRoute({
     path: "/v1/health/checks/*service",
     about: "List the checks of a service",
-    parameters: [pathPart("service", "The service's name"), META, NEAR, FILTER, ...READ_PARAMETERS],
+    parameters: [pathParam("service", "The service's name"), META, NEAR, FILTER, ...READ_PARAMETERS],
     missing: "service name",
-    read: (service, options, call, context) => ask(call, context, "Health.Checks", { service, nodeMeta: nodeMeta(call), near: nearOf(call, context), options }),
+    read: (service, options, call, context) => readBackend(call, context, "Health.Checks", { service, nodeMeta: nodeMeta(call), near: getNearParam(call, context), options }),
   }),
-  checks({
+  createChecksRoute({
     path: "/v1/health/state/*state",
-    about: "List the checks in a state",
-    parameters: [pathPart("state", "passing, warning, critical or any"), META, NEAR, FILTER, ...READ_PARAMETERS],
+    about: "List the checks in a given state",
+    parameters: [pathParam("state", "passing, warning, critical or any"), META, NEAR, FILTER, ...READ_PARAMETERS],
     missing: "check state",
-    read: (state, options, call, context) => ask(call, context, "Health.State", { state, nodeMeta: nodeMeta(call), near: nearOf(call, context), options }),
+    read: (state, options, call, context) => readBackend(call, context, "Health.State", { state, nodeMeta: nodeMeta(call), near: getNearParam(call, context), options }),
   }),
-  instances("/v1/health/service/*service", "List the instances of a service with their checks", false),
-  instances("/v1/health/connect/*service", "List what stands for a service in the mesh, with checks", true),
+  createInstancesRoute("/v1/health/service/*service", "List the instances of a service with their checks", false),
+  createInstancesRoute("/v1/health/connect/*service", "List a service's mesh-capable instances with their checks", true),
 ];
 
 interface ChecksRoute {
@@ -45,55 +44,55 @@ interface ChecksRoute {
   readonly about: string;
   readonly parameters: readonly Parameter[];
   readonly missing: string;
-  readonly read: (name: string, options: ReadOptions, call: Call, context: RouteContext) => Promise<Read<readonly Check[]>>;
+  readonly read: (name: string, options: ReadOptions, call: Call, context: RouteContext) => Promise<ReadResponse<readonly Check[]>>;
 }
 
-function checks({ path, about, parameters, missing, read }: ChecksRoute): Route {
+function createChecksRoute({ path, about, parameters, missing, read }: ChecksRoute): Route {
   return {
     method: "GET",
     path,
     about,
     parameters,
     body: NO_BODY,
-    answers: { 200: "A list of checks", 400: "A parameter is at fault" },
-    handle(call, context): Promise<Answer> {
-      refuseNamespace(call);
+    answers: { 200: "A list of checks", 400: "A parameter is invalid" },
+    handle(call, context): Promise<RouteResponse> {
+      rejectNamespace(call);
       const options = readOptions(call, context);
       const name = requiredName(call, missing);
-      return readAnswer(async () => {
+      return withReadErrorHeaders(async () => {
         const { value, meta } = await read(name, options, call, context);
-        return jsonAnswer(writeCheckList(value), effectiveHeaders(meta, options.consistency));
+        return jsonResponse(writeCheckList(value), effectiveHeaders(meta, options.consistency));
       });
     },
   };
 }
 
-function instances(path: Route["path"], about: string, connect: boolean): Route {
+function createInstancesRoute(path: Route["path"], about: string, connect: boolean): Route {
   return {
     method: "GET",
     path,
     about,
-    parameters: [asked("passing", "boolean", "Only instances all of whose checks pass"), ...INSTANCE_PARAMETERS],
+    parameters: [queryParam("passing", "boolean", "Only instances whose checks are all passing"), ...INSTANCE_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "A list of nodes with service and checks", 400: "A parameter is at fault" },
-    handle(call, context): Promise<Answer> {
-      refuseNamespace(call);
+    answers: { 200: "A list of instances, each with its node, service and checks", 400: "A parameter is invalid" },
+    handle(call, context): Promise<RouteResponse> {
+      rejectNamespace(call);
       const options = readOptions(call, context);
       const service = requiredName(call, "service name");
-      const onlyPassing = passing(call);
-      const request = { service, connect, tags: tagsOf(call, connect), nodeMeta: nodeMeta(call), near: nearOf(call, context), options };
-      return readAnswer(async () => {
-        const { read, source } = await askCached(call, context, "Health.ServiceNodes", request);
-        const found = onlyPassing ? passingOf(read.value) : read.value;
-        const shown = translatedFrom(context, options.datacenter, found, translatedInstance);
-        return jsonAnswer(writeCheckedInstances(shown), [...source, ...effectiveHeaders(read.meta, options.consistency)]);
+      const onlyPassing = parsePassingParam(call);
+      const request = { service, connect, tags: getTagParams(call, connect), nodeMeta: nodeMeta(call), near: getNearParam(call, context), options };
+      return withReadErrorHeaders(async () => {
+        const { read, source } = await readThroughCache(call, context, "Health.ServiceNodes", request);
+        const found = onlyPassing ? filterPassing(read.value) : read.value;
+        const translated = translateIfRemote(context, options.datacenter, found, translateInstance);
+        return jsonResponse(writeCheckedInstances(translated), [...source, ...effectiveHeaders(read.meta, options.consistency)]);
       });
     },
   };
 }
 
-/** `passing` alone is yes; otherwise its value is read. */
-export function passing(call: Call): boolean {
+/** Parses the `parsePassingParam` parameter, which is true if present without a value. */
+export function parsePassingParam(call: Call): boolean {
   if (!call.query.has("passing")) return false;
   const text = call.query.get("passing");
   const value = text === "" ? true : parseBool(text);
@@ -101,14 +100,14 @@ export function passing(call: Call): boolean {
   return value;
 }
 
-/** Of one value always the same one, as watchers of a service who are woken together share it. */
-const PASSING = new WeakMap<readonly CheckedInstance[], readonly CheckedInstance[]>();
+/** Caches filtered lists, so that blocking queries woken by the same change share one result. */
+const passingCache = new WeakMap<readonly CheckedInstance[], readonly CheckedInstance[]>();
 
-function passingOf(instances: readonly CheckedInstance[]): readonly CheckedInstance[] {
-  const known = PASSING.get(instances);
+function filterPassing(createInstancesRoute: readonly CheckedInstance[]): readonly CheckedInstance[] {
+  const known = passingCache.get(createInstancesRoute);
   if (known !== undefined) return known;
-  const found = instances.filter(allPass);
-  PASSING.set(instances, found);
+  const found = createInstancesRoute.filter(allPass);
+  passingCache.set(createInstancesRoute, found);
   return found;
 }
 

@@ -27,7 +27,10 @@ import { statusRoutes } from "./status.ts";
 import { txnRoutes } from "./txn.ts";
 import { watchRoutes } from "./watch.ts";
 
-/** Everything that is answered below `/v1/`, and profiles. The order of methods within a path is that of the `Allow` header. */
+/**
+ * All routes under `/v1/`, plus the profiling routes. Their order determines the order of methods
+ * in the `Allow` header.
+ */
 export const ROUTES: readonly Route[] = [
   ...kvRoutes,
   ...txnRoutes,

@@ -1,55 +1,58 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { type InstanceOrder, writeCheckedInstances } from "../../../model/index.ts";
-import { jsonAnswer } from "../answer.ts";
+import { jsonResponse } from "../route-response.ts";
 import type { Call } from "../call.ts";
-import { ask, effectiveHeaders, limitOf, nodeMeta, READ_PARAMETERS, readAnswer, readOptions, refuseNamespace } from "../reads.ts";
-import { asked, NO_BODY, type Route } from "../route.ts";
-import { translatedFrom, translatedInstance } from "../translated.ts";
-import { passing } from "./health.ts";
+import { readBackend, effectiveHeaders, parseLimitParam, nodeMeta, READ_PARAMETERS, withReadErrorHeaders, readOptions, rejectNamespace } from "../reads.ts";
+import { queryParam, NO_BODY, type Route } from "../route.ts";
+import { translateIfRemote, translateInstance } from "../translate-addresses.ts";
+import { parsePassingParam } from "./health.ts";
 
-/** One call that Consul lacks: what programs otherwise put together from a call a service. */
+/**
+ * Kvorum extension that lists all instances in one request, where Consul needs one request per
+ * service.
+ */
 export const instanceRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/health/services",
-    about: "List the instances of all services with their checks, filtered, sorted and in pages; X-Kvorum-Total counts all, X-Kvorum-Next goes on",
+    about: "List the instances of all services with their checks; X-Kvorum-Total is the total count and X-Kvorum-Next is the cursor for the next page",
     parameters: [
-      asked("filter", "text", "An expression as of health/service that instances must meet"),
-      asked("tag", "text", "A tag that instances must have; may be given several times"),
-      asked("node-meta", "text", "name:value that the node must have; may be given several times"),
-      asked("passing", "boolean", "Only instances all of whose checks pass"),
-      asked("sort", "text", "service (as when left out), node or status (the worst first); with - before it the other way round"),
-      asked("limit", "integer", "How many instances at most; all when left out"),
-      asked("after", "text", "The X-Kvorum-Next of the page before"),
+      queryParam("filter", "text", "A filter expression, with the same selectors as health/service"),
+      queryParam("tag", "text", "Filter instances by tag. Can be repeated"),
+      queryParam("node-meta", "text", "Filter by node metadata, as name:value. Can be repeated"),
+      queryParam("passing", "boolean", "Only instances whose checks are all passing"),
+      queryParam("sort", "text", "service (default), node or status (worst first). Prefix with - to reverse the order"),
+      queryParam("limit", "integer", "Maximum number of instances to return. Defaults to all"),
+      queryParam("after", "text", "The X-Kvorum-Next value from the previous page"),
       ...READ_PARAMETERS,
     ],
     body: NO_BODY,
-    answers: { 200: "A list of nodes with service and checks", 400: "A parameter is at fault", 500: "The filter is at fault" },
+    answers: { 200: "A list of instances, each with its node, service and checks", 400: "A parameter is invalid", 500: "The filter is invalid" },
     handle(call, context) {
-      refuseNamespace(call);
+      rejectNamespace(call);
       const options = readOptions(call, context);
-      const { order, descending } = orderOf(call);
+      const { order, descending } = parseSortOrder(call);
       const request = {
         tags: call.query.all("tag"),
         nodeMeta: nodeMeta(call),
-        onlyPassing: passing(call),
+        onlyPassing: parsePassingParam(call),
         order,
         descending,
-        limit: limitOf(call),
+        limit: parseLimitParam(call),
         after: call.query.get("after"),
         options,
       };
-      return readAnswer(async () => {
-        const { value, meta } = await ask(call, context, "Health.Instances", request);
+      return withReadErrorHeaders(async () => {
+        const { value, meta } = await readBackend(call, context, "Health.Instances", request);
         const next = value.next === "" ? [] : ["X-Kvorum-Next", value.next];
         const headers = [...effectiveHeaders(meta, options.consistency), "X-Kvorum-Total", String(value.total), ...next];
-        return jsonAnswer(writeCheckedInstances(translatedFrom(context, options.datacenter, value.instances, translatedInstance)), headers);
+        return jsonResponse(writeCheckedInstances(translateIfRemote(context, options.datacenter, value.instances, translateInstance)), headers);
       });
     },
   },
 ];
 
-function orderOf(call: Call): { readonly order: InstanceOrder; readonly descending: boolean } {
+function parseSortOrder(call: Call): { readonly order: InstanceOrder; readonly descending: boolean } {
   const text = call.query.get("sort");
   const descending = text.startsWith("-");
   const order = descending ? text.slice(1) : text || "service";

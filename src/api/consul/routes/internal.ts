@@ -1,59 +1,59 @@
-import { writeNodesWithAll, writeNodeWithAll, writeServiceSummaries } from "../../../model/index.ts";
-import { emptyAnswer, jsonAnswer, metaHeaders } from "../answer.ts";
-import { ask, READ_PARAMETERS, readAnswer, readOptions, refuseNamespace } from "../reads.ts";
-import { asked, NO_BODY, pathPart, type Route } from "../route.ts";
+import { writeNodeDetailsList, writeNodeDetails, writeServiceSummaries } from "../../../model/index.ts";
+import { emptyResponse, jsonResponse, metaHeaders } from "../route-response.ts";
+import { readBackend, READ_PARAMETERS, withReadErrorHeaders, readOptions, rejectNamespace } from "../reads.ts";
+import { queryParam, NO_BODY, pathParam, type Route } from "../route.ts";
 import { requiredName } from "./catalog.ts";
 
-const FILTER = asked("filter", "text", "An expression that entries must meet");
+const FILTER = queryParam("filter", "text", "A filter expression that entries must match");
 
-/** What Consul's own page asks for; not part of its documented API. */
+/** Routes that Consul's web UI uses. They are not part of its documented API. */
 export const internalRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/internal/ui/nodes",
-    about: "List the nodes with all on them",
+    about: "List the nodes with their services and checks",
     parameters: [FILTER, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "A list of nodes with services and checks", 500: "The filter is at fault" },
+    answers: { 200: "A list of nodes with services and checks", 500: "The filter is invalid" },
     handle(call, context) {
       const options = readOptions(call, context);
-      refuseNamespace(call);
-      return readAnswer(async () => {
-        const { value, meta } = await ask(call, context, "Internal.Nodes", { options });
-        return jsonAnswer(writeNodesWithAll(value), metaHeaders(meta));
+      rejectNamespace(call);
+      return withReadErrorHeaders(async () => {
+        const { value, meta } = await readBackend(call, context, "Internal.Nodes", { options });
+        return jsonResponse(writeNodeDetailsList(value), metaHeaders(meta));
       });
     },
   },
   {
     method: "GET",
     path: "/v1/internal/ui/node/*node",
-    about: "Read a node with all on it",
-    parameters: [pathPart("node", "The node's name"), ...READ_PARAMETERS],
+    about: "Read a node with its services and checks",
+    parameters: [pathParam("node", "The node's name"), ...READ_PARAMETERS],
     body: NO_BODY,
     answers: { 200: "The node with services and checks", 404: "No such node" },
     handle(call, context) {
       const options = readOptions(call, context);
-      refuseNamespace(call);
+      rejectNamespace(call);
       const node = requiredName(call, "node name");
-      return readAnswer(async () => {
-        const { value, meta } = await ask(call, context, "Internal.Node", { node, options });
-        return value === undefined ? emptyAnswer(404) : jsonAnswer(writeNodeWithAll(value), metaHeaders(meta));
+      return withReadErrorHeaders(async () => {
+        const { value, meta } = await readBackend(call, context, "Internal.Node", { node, options });
+        return value === undefined ? emptyResponse(404) : jsonResponse(writeNodeDetails(value), metaHeaders(meta));
       });
     },
   },
   {
     method: "GET",
     path: "/v1/internal/ui/services",
-    about: "Sum the services up: instances, checks by status, tags",
+    about: "Summarize each service: instances, check counts by status, and tags",
     parameters: [FILTER, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "A list of services", 500: "The filter is at fault" },
+    answers: { 200: "A list of services", 500: "The filter is invalid" },
     handle(call, context) {
-      refuseNamespace(call);
+      rejectNamespace(call);
       const options = readOptions(call, context);
-      return readAnswer(async () => {
-        const { value, meta } = await ask(call, context, "Internal.Services", { options });
-        return jsonAnswer(writeServiceSummaries(value), metaHeaders(meta));
+      return withReadErrorHeaders(async () => {
+        const { value, meta } = await readBackend(call, context, "Internal.Services", { options });
+        return jsonResponse(writeServiceSummaries(value), metaHeaders(meta));
       });
     },
   },

@@ -1,55 +1,55 @@
 import { goJsonTime } from "../../../lib/platform/index.ts";
-import { passBugs, unreachable } from "../../../lib/util/assert.ts";
+import { crashOnBug, unreachable } from "../../../lib/util/assert.ts";
 import { byteStringToBase64, byteStringToUtf8, utf8ToByteString } from "../../../lib/util/byte-string.ts";
-import { messageOf } from "../../../lib/util/errors.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
-import { HAPPENINGS, type Happening, type JournalEvent, type JournalPage, type RequestOf } from "../../../model/index.ts";
-import { bytesAnswer, jsonAnswer, type Live } from "../answer.ts";
+import { JOURNAL_EVENT_KINDS, type JournalPayload, type JournalEvent, type JournalPage, type MethodRequest } from "../../../model/index.ts";
+import { bytesResponse, jsonResponse, type LiveBody } from "../route-response.ts";
 import type { Call } from "../call.ts";
 import { badRequest } from "../errors.ts";
-import { JOURNAL_BEAT_MS, JOURNAL_EVENTS, JOURNAL_EVENTS_MAX, JOURNAL_FOLLOW_EVENTS } from "../limits.ts";
+import { STREAM_HEARTBEAT_MS, JOURNAL_EVENTS, JOURNAL_EVENTS_MAX, JOURNAL_FOLLOW_EVENTS } from "../limits.ts";
 import { formatEndEvent, SLOW_CLIENT_EVENT } from "../live-response.ts";
 import { parseUint } from "../numbers.ts";
 import { writeOptions } from "../reads.ts";
-import { asked, NO_BODY, type Route, type RouteContext } from "../route.ts";
+import { queryParam, NO_BODY, type Route, type RouteContext } from "../route.ts";
 
-type Asked = RequestOf<"Journal.Read">;
+type JournalRequest = MethodRequest<"Journal.Read">;
 
-/** Kvorum's own: what a server has seen happen lately, as a list or as server-sent events. */
+/** Kvorum extension that reports recent cluster events, as a list or as server-sent events. */
 export const journalRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/agent/journal",
-    about: "List what has happened lately: elections, members, checks, deployments, writes to keys; as this server, or one that this client asks, has seen it",
+    about: "List recent cluster events as observed by one server: elections, membership, checks, deployments and key writes",
     parameters: [
-      asked("follow", "presence", "Keep the answer open and send events as they come (text/event-stream)"),
-      asked("kind", "text", `Only these, separated by commas: ${HAPPENINGS.join(", ")}`),
-      asked("key", "text", "Only writes to keys that begin so"),
-      asked("values", "presence", "Only writes to exactly `key`, with what it held before and after"),
-      asked("after", "text", "Only events after the one with this ID; a `Last-Event-ID` header does the same"),
-      asked(
+      queryParam("follow", "presence", "Stream new events as they occur (text/event-stream)"),
+      queryParam("kind", "text", `Comma-separated event kinds to include: ${JOURNAL_EVENT_KINDS.join(", ")}`),
+      queryParam("key", "text", "Only writes to keys with this prefix"),
+      queryParam("values", "presence", "Only writes to exactly `key`, including the previous and new values"),
+      queryParam("after", "text", "Only events after this event ID. Equivalent to the `Last-Event-ID` header"),
+      queryParam(
         "limit",
         "integer",
-        `At most so many, the newest; ${JOURNAL_EVENTS} when left out, ${JOURNAL_EVENTS_MAX} at most. With \`follow\` it limits only the initial history`,
+        `Maximum number of recent events. Defaults to ${JOURNAL_EVENTS} and is capped at ${JOURNAL_EVENTS_MAX}. With \`follow\` it limits only the initial history`,
       ),
-      asked("token", "text", "Shows what this token may read"),
+      queryParam("token", "text", "The ACL token. Only events that it can read are returned"),
     ],
     body: NO_BODY,
-    answers: { 200: "A list of ID, Time, Kind and what belongs to the kind, the oldest first", 400: "A parameter is at fault" },
+    answers: { 200: "A list of events, oldest first, each with ID, Time, Kind and kind-specific fields", 400: "A parameter is invalid" },
     async handle(call, context) {
-      const request = requestOf(call, context);
+      const request = parseJournalRequest(call, context);
       const follows = call.query.has("follow") || call.header("accept").includes("text/event-stream");
       const resumes = follows && (request.journal !== "" || request.after > 0);
       const first = await context.backend.call("Journal.Read", resumes ? { ...request, limit: JOURNAL_FOLLOW_EVENTS } : request);
-      if (!follows) return jsonAnswer(writeJson(first.events.map((event) => shown(event, first.journal))));
-      return bytesAnswer("text/event-stream; charset=utf-8", stream(context, request, first), ["Cache-Control", "no-store", "X-Accel-Buffering", "no"]);
+      if (!follows) return jsonResponse(writeJson(first.events.map((event) => toEventJson(event, first.journal))));
+      return bytesResponse("text/event-stream; charset=utf-8", streamJournal(context, request, first), ["Cache-Control", "no-store", "X-Accel-Buffering", "no"]);
     },
   },
 ];
 
-function requestOf(call: Call, context: RouteContext): Asked {
+function parseJournalRequest(call: Call, context: RouteContext): JournalRequest {
   const { query } = call;
-  const kinds = query.get("kind") === "" ? [] : query.get("kind").split(",").map(kindOf);
+  const kinds = query.get("kind") === "" ? [] : query.get("kind").split(",").map(parseEventKind);
   const position = /^(?:(\w+)\.)?(\d{0,15})$/.exec(query.get("after") || call.header("last-event-id"));
   if (position === null) throw badRequest("Invalid after or Last-Event-ID: expected the ID of an event");
   const [, journal = "", after = "0"] = position;
@@ -69,28 +69,30 @@ function requestOf(call: Call, context: RouteContext): Asked {
   };
 }
 
-function kindOf(word: string): Happening["kind"] {
-  const kind = HAPPENINGS.find((each) => each === word.trim().toLowerCase());
-  if (kind === undefined) throw badRequest(`Unknown kind "${word.trim()}": it is one of ${HAPPENINGS.join(", ")}`);
+function parseEventKind(word: string): JournalPayload["kind"] {
+  const kind = JOURNAL_EVENT_KINDS.find((each) => each === word.trim().toLowerCase());
+  if (kind === undefined) throw badRequest(`Unknown kind "${word.trim()}": it is one of ${JOURNAL_EVENT_KINDS.join(", ")}`);
   return kind;
 }
 
-/** Begins with what there is already, then sends what comes. A comment every few seconds shows that the connection lives. */
-function stream(context: RouteContext, request: Asked, first: JournalPage): Live {
+/**
+ * Streams the existing events, then new ones. A comment is sent every few seconds as a heartbeat.
+ */
+function streamJournal(context: RouteContext, request: JournalRequest, first: JournalPage): LiveBody {
   return {
     listen(sink) {
       let isOpen = true;
       const follow = async (): Promise<void> => {
         for (let page = first; isOpen; ) {
-          if (!sink.write(textOf(page))) return sink.end(SLOW_CLIENT_EVENT);
+          if (!sink.write(formatPage(page))) return sink.end(SLOW_CLIENT_EVENT);
           await new Promise<void>((resolve) => sink.afterEncoding(resolve));
-          const next = { journal: page.journal, after: page.last, limit: JOURNAL_FOLLOW_EVENTS, waitMs: JOURNAL_BEAT_MS };
+          const next = { journal: page.journal, after: page.last, limit: JOURNAL_FOLLOW_EVENTS, waitMs: STREAM_HEARTBEAT_MS };
           page = await context.backend.call("Journal.Read", { ...request, ...next });
         }
       };
       follow().catch((error: unknown) => {
-        passBugs(error);
-        sink.end(formatEndEvent(messageOf(error)));
+        crashOnBug(error);
+        sink.end(formatEndEvent(getErrorMessage(error)));
       });
       return {
         [Symbol.dispose]: () => {
@@ -101,18 +103,21 @@ function stream(context: RouteContext, request: Asked, first: JournalPage): Live
   };
 }
 
-/** `gap`: what came between is no longer known. */
-function textOf({ journal, server, hasGap, events, last }: JournalPage): string {
+/**
+ * Formats a page as server-sent events. A `gap` event means that some earlier events are no longer
+ * available.
+ */
+function formatPage({ journal, server, hasGap, events, last }: JournalPage): string {
   const gap = hasGap ? `event: gap\ndata: ${writeJson({ Server: server })}\n\n` : "";
-  const told = events.map((event) => `id: ${journal}.${event.id}\nevent: ${event.what.kind}\ndata: ${writeJson(shown(event, journal))}\n\n`);
-  return `${gap}${told.join("")}: ${journal}.${last}\n\n`;
+  const formatted = events.map((event) => `id: ${journal}.${event.id}\nevent: ${event.what.kind}\ndata: ${writeJson(toEventJson(event, journal))}\n\n`);
+  return `${gap}${formatted.join("")}: ${journal}.${last}\n\n`;
 }
 
-function shown({ id, at, what }: JournalEvent, journal: string): JsonValue {
-  return { ID: `${journal}.${id}`, Time: goJsonTime(at), Kind: what.kind, ...factsOf(what) };
+function toEventJson({ id, at, what }: JournalEvent, journal: string): JsonValue {
+  return { ID: `${journal}.${id}`, Time: goJsonTime(at), Kind: what.kind, ...getEventFields(what) };
 }
 
-function factsOf(what: Happening): Readonly<Record<string, JsonValue>> {
+function getEventFields(what: JournalPayload): Readonly<Record<string, JsonValue>> {
   switch (what.kind) {
     case "leader":
       return { Term: what.term, Leader: what.leader };

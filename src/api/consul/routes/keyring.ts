@@ -1,28 +1,28 @@
-import { base64Fault } from "../../../lib/util/base64-fault.ts";
-import { decodeKeyringKey, type KeyringAnswer, type KeyringOperation, writeKeyringAnswers } from "../../../model/index.ts";
-import { emptyAnswer, jsonAnswer } from "../answer.ts";
+import { findInvalidBase64Offset } from "../../../lib/util/base64.ts";
+import { decodeKeyringKey, type KeyringPoolResponse, type KeyringOperation, writeKeyringResponses } from "../../../model/index.ts";
+import { emptyResponse, jsonResponse } from "../route-response.ts";
 import { decodeBody, jsonBody } from "../body.ts";
 import type { Call } from "../call.ts";
-import { badRequest, listOfErrors } from "../errors.ts";
+import { badRequest, combineErrors } from "../errors.ts";
 import { parseBool, parseInteger } from "../numbers.ts";
-import { asked, NO_BODY, type Route } from "../route.ts";
+import { queryParam, NO_BODY, type Route } from "../route.ts";
 import { REQUEST_DECODE_FAILED } from "./catalog.ts";
 
 const MAX_RELAY_FACTOR = 5;
 const PARAMETERS = [
-  asked("relay-factor", "integer", "How many other members pass each answer on, 0 to 5"),
-  asked("local-only", "boolean", "Only the members of this datacenter; for reading alone"),
+  queryParam("relay-factor", "integer", "Number of other members that relay each response, from 0 to 5"),
+  queryParam("local-only", "boolean", "Query only the members of the local datacenter. Valid only when listing keys"),
 ];
 
-/** Consul api-docs, operator/keyring: the keys of gossip encryption, on all members of all pools. */
+/** Routes that manage the gossip encryption keys on all members of all pools. */
 export const keyringRoutes: readonly Route[] = [
-  keyring("GET", "list", "List the gossip keys"),
-  keyring("POST", "install", "Install a gossip key"),
-  keyring("PUT", "use", "Use a gossip key"),
-  keyring("DELETE", "remove", "Remove a gossip key"),
+  createKeyringRoute("GET", "list", "List the gossip keys"),
+  createKeyringRoute("POST", "install", "Install a gossip key"),
+  createKeyringRoute("PUT", "use", "Change the primary gossip key"),
+  createKeyringRoute("DELETE", "remove", "Remove a gossip key"),
 ];
 
-function keyring(method: "GET" | "POST" | "PUT" | "DELETE", operation: KeyringOperation, about: string): Route {
+function createKeyringRoute(method: "GET" | "POST" | "PUT" | "DELETE", operation: KeyringOperation, about: string): Route {
   return {
     method,
     path: "/v1/operator/keyring",
@@ -30,28 +30,28 @@ function keyring(method: "GET" | "POST" | "PUT" | "DELETE", operation: KeyringOp
     parameters: PARAMETERS,
     body: method === "GET" ? NO_BODY : jsonBody("Key"),
     answers: {
-      200: method === "GET" ? "For every pool its keys, and how many members hold and use each" : "Nothing: it is done everywhere",
-      400: "A parameter is at fault",
-      500: "A member refused or did not answer, or encryption is not enabled",
+      200: method === "GET" ? "The keys of each pool, with the number of members that have each key installed and as primary" : "The operation succeeded on all members",
+      400: "A parameter is invalid",
+      500: "A member failed or did not respond, or encryption is not enabled",
     },
     async handle(call, context) {
       const text = operation === "list" ? "" : decodeBody(call.body, decodeKeyringKey, `Bad request: ${REQUEST_DECODE_FAILED}`);
-      const { relayFactor, localOnly } = parametersOf(call);
-      const fault = base64Fault(text);
-      if (fault !== undefined) {
-        const complaint = `illegal base64 data at input byte ${fault}`;
-        throw listOfErrors([`WAN error: ${complaint}`, `${context.config.datacenter} (LAN) error: ${complaint}`]);
+      const { relayFactor, localOnly } = parseKeyringParams(call);
+      const invalidOffset = findInvalidBase64Offset(text);
+      if (invalidOffset !== undefined) {
+        const message = `illegal base64 data at input byte ${invalidOffset}`;
+        throw combineErrors([`WAN error: ${message}`, `${context.config.datacenter} (LAN) error: ${message}`]);
       }
       const options = { datacenter: "", token: call.token };
       const answers = await context.backend.call("Operator.Keyring", { operation, key: Buffer.from(text, "base64"), relayFactor, localOnly, options });
-      const failures = answers.flatMap(failuresOf);
-      if (failures.length > 0) throw listOfErrors(failures);
-      return operation === "list" ? jsonAnswer(writeKeyringAnswers(answers)) : emptyAnswer(200);
+      const failures = answers.flatMap(formatFailures);
+      if (failures.length > 0) throw combineErrors(failures);
+      return operation === "list" ? jsonResponse(writeKeyringResponses(answers)) : emptyResponse(200);
     },
   };
 }
 
-function parametersOf(call: Call): { readonly relayFactor: number; readonly localOnly: boolean } {
+function parseKeyringParams(call: Call): { readonly relayFactor: number; readonly localOnly: boolean } {
   const factor = call.query.get("relay-factor");
   const relayFactor = factor === "" ? 0 : parseInteger(factor);
   if (typeof relayFactor === "string") throw badRequest(`Error parsing relay factor: ${relayFactor}`);
@@ -63,7 +63,7 @@ function parametersOf(call: Call): { readonly relayFactor: number; readonly loca
   return { relayFactor, localOnly };
 }
 
-function failuresOf({ wan, datacenter, error, messages }: KeyringAnswer): readonly string[] {
+function formatFailures({ wan, datacenter, error, messages }: KeyringPoolResponse): readonly string[] {
   if (error === "") return [];
   return [
     `${wan ? "WAN" : `${datacenter} (LAN)`} error: ${error}`,

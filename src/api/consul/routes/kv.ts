@@ -1,64 +1,63 @@
 import { type ByteString, byteStringToBytes } from "../../../lib/util/byte-string.ts";
 import { BadRequestError, KvorumError } from "../../../lib/util/errors.ts";
 import { flatString } from "../../../lib/util/flat-string.ts";
-import { after, type Soon } from "../../../lib/util/later.ts";
+import { mapWhenReady, type MaybeAsync } from "../../../lib/util/later.ts";
 import type { KeyRange } from "../../../model/index.ts";
-import { KvLists, type KvWrite, type ResponseOf, writeKeys, writeOneKvEntry } from "../../../model/index.ts";
-import { type Answer, bytesAnswer, emptyAnswer, FALSE, jsonAnswer, metaHeaders, TRUE } from "../answer.ts";
+import { KvListCache, type KvWrite, type MethodResponse, writeKeys, writeOneKvEntry } from "../../../model/index.ts";
+import { type RouteResponse, bytesResponse, emptyResponse, FALSE_RESPONSE, jsonResponse, metaHeaders, TRUE_RESPONSE } from "../route-response.ts";
 import type { Call } from "../call.ts";
-import { pageOf, rangeOf } from "../key-pages.ts";
-import { KEPT_LISTS_BYTES, UNANNOUNCED_FACTOR } from "../limits.ts";
+import { extractKeyPage, parseKeyRange } from "../key-pages.ts";
+import { LIST_CACHE_BYTES, CHUNKED_VALUE_LIMIT_FACTOR } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
-import { askSoon, READ_PARAMETERS, readOptions, refuseNamespace, WRITE_PARAMETERS, writeOptions } from "../reads.ts";
-import { asked, NO_BODY, pathPart, type Route, type RouteContext } from "../route.ts";
+import { readBackendSoon, READ_PARAMETERS, readOptions, rejectNamespace, WRITE_PARAMETERS, writeOptions } from "../reads.ts";
+import { queryParam, NO_BODY, pathParam, type Route, type RouteContext } from "../route.ts";
 
-const KEY = pathPart("key", "The key, slashes and all; with `recurse` and `keys` a prefix");
-const lists = new KvLists(KEPT_LISTS_BYTES);
-/** Values that are answered raw must not be taken for pages of this origin. */
+const KEY = pathParam("key", "The key, which may contain slashes. Treated as a prefix with `recurse` or `keys`");
+const lists = new KvListCache(LIST_CACHE_BYTES);
+/** Prevents browsers from running a raw value as a page of this origin. */
 const RAW_HEADERS = ["Content-Security-Policy", "sandbox", "X-Content-Type-Options", "nosniff"] as const;
 
-/** Consul api-docs, KV store: read key. */
 export const kvGet: Route = {
   method: "GET",
   path: "/v1/kv/*key",
-  about: "Read a key, all keys below a prefix, or the names of these",
+  about: "Read a key, or list the entries or key names under a prefix",
   parameters: [
     KEY,
-    asked("recurse", "presence", "All keys that begin with the key"),
-    asked("keys", "presence", "Only names"),
-    asked("separator", "text", "With `keys`: names up to the first separator behind the prefix"),
-    asked("limit", "integer", "With `recurse` or `keys`: how many at most. X-Kvorum-Next is there when more follow"),
-    asked("after", "text", "With `recurse` or `keys`: only those that sort after this name, such as the X-Kvorum-Next of the page before"),
-    asked("raw", "presence", "The value itself, not JSON"),
+    queryParam("recurse", "presence", "Return all entries with this prefix"),
+    queryParam("keys", "presence", "Return only key names"),
+    queryParam("separator", "text", "With `keys`: list names only up to the first separator after the prefix"),
+    queryParam("limit", "integer", "With `recurse` or `keys`: maximum number of results. X-Kvorum-Next is set if there are more"),
+    queryParam("after", "text", "With `recurse` or `keys`: return only keys that sort after this one, such as X-Kvorum-Next from the previous page"),
+    queryParam("raw", "presence", "Return the raw value instead of JSON"),
     ...READ_PARAMETERS,
   ],
   body: NO_BODY,
-  answers: { 200: "A list of entries, a list of names, or the value", 400: "A parameter is at fault", 404: "No such key" },
+  answers: { 200: "A list of entries, a list of names, or the value", 400: "A parameter is invalid", 404: "No such key" },
   handle: kvRead,
 };
 
-function kvRead(call: Call, context: RouteContext): Soon<Answer> {
+function kvRead(call: Call, context: RouteContext): MaybeAsync<RouteResponse> {
   const options = readOptions(call, context);
   const { query, rest } = call;
   if (query.has("keys")) {
-    refuseNamespace(call);
-    const range = rangeOf(call);
-    return after(askSoon(call, context, "KV.Keys", { prefix: rest, separator: query.bytes("separator"), ...(range && { range }), options }), (found) =>
-      keysAnswer(found, range),
+    rejectNamespace(call);
+    const range = parseKeyRange(call);
+    return mapWhenReady(readBackendSoon(call, context, "KV.Keys", { prefix: rest, separator: query.bytes("separator"), ...(range && { range }), options }), (found) =>
+      keysResponse(found, range),
     );
   }
   const recurse = query.has("recurse");
   if (!recurse) requireKey(rest);
-  refuseNamespace(call);
+  rejectNamespace(call);
   if (recurse) {
-    const range = rangeOf(call);
-    return after(askSoon(call, context, "KV.List", { prefix: rest, ...(range && { range }), options }), (found) => listAnswer(rest, found, range));
+    const range = parseKeyRange(call);
+    return mapWhenReady(readBackendSoon(call, context, "KV.List", { prefix: rest, ...(range && { range }), options }), (found) => listResponse(rest, found, range));
   }
-  return after(askSoon(call, context, "KV.Get", { key: flatString(rest), options }), query.has("raw") ? rawAnswer : entryAnswer);
+  return mapWhenReady(readBackendSoon(call, context, "KV.Get", { key: flatString(rest), options }), query.has("raw") ? rawResponse : entryResponse);
 }
 
-/** Mostly a script's end of line that has got into the name by mistake. */
-function refuseControl(key: ByteString): void {
+/** Rejects keys with control characters, which are usually a stray newline from a script. */
+function rejectControlCharacters(key: ByteString): void {
   // biome-ignore lint/suspicious/noControlCharactersInRegex: these are what is looked for
   const found = /[\0-\x1f\x7f]/.exec(key);
   if (found === null) return;
@@ -66,85 +65,83 @@ function refuseControl(key: ByteString): void {
   throw new BadRequestError(`Invalid key name: control character U+${code} after ${found.index} bytes. disable_http_unprintable_char_filter allows it`);
 }
 
-function keysAnswer({ value, meta }: ResponseOf<"KV.Keys">, range: KeyRange | undefined): Answer {
-  const { rows, headers } = pageOf(value, range, (key) => key);
-  return rows.length === 0 ? emptyAnswer(404, metaHeaders(meta)) : jsonAnswer(writeKeys(rows), metaHeaders(meta).concat(headers));
+function keysResponse({ value, meta }: MethodResponse<"KV.Keys">, range: KeyRange | undefined): RouteResponse {
+  const { rows, headers } = extractKeyPage(value, range, (key) => key);
+  return rows.length === 0 ? emptyResponse(404, metaHeaders(meta)) : jsonResponse(writeKeys(rows), metaHeaders(meta).concat(headers));
 }
 
-function listAnswer(prefix: ByteString, { value, meta }: ResponseOf<"KV.List">, range: KeyRange | undefined): Answer {
-  const { rows, headers } = pageOf(value, range, ({ key }) => key);
-  return rows.length === 0 ? emptyAnswer(404, metaHeaders(meta)) : jsonAnswer(lists.write(prefix, rows), metaHeaders(meta).concat(headers));
+function listResponse(prefix: ByteString, { value, meta }: MethodResponse<"KV.List">, range: KeyRange | undefined): RouteResponse {
+  const { rows, headers } = extractKeyPage(value, range, ({ key }) => key);
+  return rows.length === 0 ? emptyResponse(404, metaHeaders(meta)) : jsonResponse(lists.write(prefix, rows), metaHeaders(meta).concat(headers));
 }
 
-function rawAnswer({ value, meta }: ResponseOf<"KV.Get">): Answer {
-  if (value === undefined) return emptyAnswer(404, metaHeaders(meta));
-  return bytesAnswer("text/plain", byteStringToBytes(value.value), [...RAW_HEADERS, ...metaHeaders(meta)]);
+function rawResponse({ value, meta }: MethodResponse<"KV.Get">): RouteResponse {
+  if (value === undefined) return emptyResponse(404, metaHeaders(meta));
+  return bytesResponse("text/plain", byteStringToBytes(value.value), [...RAW_HEADERS, ...metaHeaders(meta)]);
 }
 
-function entryAnswer({ value, meta }: ResponseOf<"KV.Get">): Answer {
-  return value === undefined ? emptyAnswer(404, metaHeaders(meta)) : jsonAnswer(writeOneKvEntry(value), metaHeaders(meta));
+function entryResponse({ value, meta }: MethodResponse<"KV.Get">): RouteResponse {
+  return value === undefined ? emptyResponse(404, metaHeaders(meta)) : jsonResponse(writeOneKvEntry(value), metaHeaders(meta));
 }
 
-/** Consul api-docs, KV store: create or update key. */
 export const kvPut: Route = {
   method: "PUT",
   path: "/v1/kv/*key",
-  about: "Write a key",
+  about: "Create or update a key",
   parameters: [
     KEY,
-    asked("flags", "integer", "A number of your own, up to 2^64-1"),
-    asked("cas", "integer", "Only if the key's ModifyIndex is this; 0: only if there is no such key"),
-    asked("acquire", "text", "Lock the key for this session"),
-    asked("release", "text", "Give the session's lock back"),
+    queryParam("flags", "integer", "An opaque number to store with the key, up to 2^64-1"),
+    queryParam("cas", "integer", "Write only if the key's ModifyIndex equals this value. With 0, write only if the key does not exist"),
+    queryParam("acquire", "text", "Acquire the key's lock for this session"),
+    queryParam("release", "text", "Release the key's lock held by this session"),
     ...WRITE_PARAMETERS,
   ],
   body: {
     kind: "collect",
     type: "application/octet-stream",
     about: "The value",
-    limit: ({ kvMaxValueBytes }) => ({ announced: kvMaxValueBytes, collected: kvMaxValueBytes * UNANNOUNCED_FACTOR }),
+    limit: ({ kvMaxValueBytes }) => ({ announced: kvMaxValueBytes, collected: kvMaxValueBytes * CHUNKED_VALUE_LIMIT_FACTOR }),
     tooLarge: (size, limit) =>
       `Request body(${size} bytes) too large, max size: ${limit} bytes. See https://www.consul.io/docs/agent/options.html#kv_max_value_size.`,
   },
-  answers: { 200: "Whether it was written", 400: "A parameter is at fault", 413: "The value is too large" },
+  answers: { 200: "true if the key was written, otherwise false", 400: "A parameter is invalid", 413: "The value is too large" },
   async handle(call, context) {
-    readOptions(call, context); // refused here too
-    refuseNamespace(call);
+    readOptions(call, context); // Invalid read options are rejected on writes too.
+    rejectNamespace(call);
     const key = requireKey(call.rest);
-    if (!context.config.disableUnprintableCharFilter) refuseControl(key);
-    refuseConflicts(call, ["acquire", "cas", "release"]);
-    const done = await context.backend.call("KV.Apply", { write: kvWrite(key, call), options: writeOptions(call, context) });
-    return done ? TRUE : FALSE;
+    if (!context.config.disableUnprintableCharFilter) rejectControlCharacters(key);
+    rejectConflictingParams(call, ["acquire", "cas", "release"]);
+    const done = await context.backend.call("KV.Apply", { write: parseKvWrite(key, call), options: writeOptions(call, context) });
+    return done ? TRUE_RESPONSE : FALSE_RESPONSE;
   },
 };
 
-/** Consul api-docs, KV store: delete key. */
 export const kvDelete: Route = {
   method: "DELETE",
   path: "/v1/kv/*key",
-  about: "Delete a key or all keys below a prefix",
+  about: "Delete a key or all keys under a prefix",
   parameters: [
     KEY,
-    asked("recurse", "presence", "All keys that begin with the key"),
-    asked("cas", "integer", "Only if the key's ModifyIndex is this"),
+    queryParam("recurse", "presence", "Delete all keys with this prefix"),
+    queryParam("cas", "integer", "Delete only if the key's ModifyIndex equals this value"),
     ...WRITE_PARAMETERS,
   ],
   body: NO_BODY,
-  answers: { 200: "Whether it was deleted; true as well when there was nothing", 400: "A parameter is at fault" },
+  answers: { 200: "true if the key was deleted or did not exist, otherwise false", 400: "A parameter is invalid" },
   async handle(call, context) {
-    readOptions(call, context); // refused here too
-    refuseNamespace(call);
+    readOptions(call, context); // Invalid read options are rejected on writes too.
+    rejectNamespace(call);
     const { query, rest } = call;
-    refuseConflicts(call, ["cas", "recurse"]);
+    rejectConflictingParams(call, ["cas", "recurse"]);
     const recurse = query.has("recurse");
     const key = recurse ? rest : requireKey(rest);
     const write: KvWrite = recurse
       ? { verb: "delete-tree", prefix: key }
       : query.has("cas")
-        ? { verb: "delete-cas", key, index: casOf(call) }
+        ? { verb: "delete-cas", key, index: parseCasIndex(call) }
         : { verb: "delete", key };
     const done = await context.backend.call("KV.Apply", { write, options: writeOptions(call, context) });
-    return done ? TRUE : FALSE;
+    return done ? TRUE_RESPONSE : FALSE_RESPONSE;
   },
 };
 
@@ -155,31 +152,33 @@ function requireKey(key: ByteString): ByteString {
   return key;
 }
 
-function kvWrite(key: ByteString, call: Call): KvWrite {
+function parseKvWrite(key: ByteString, call: Call): KvWrite {
   const { query, body: value } = call;
-  const flags = query.has("flags") ? uintOf(query.get("flags")) : 0n;
-  if (query.has("cas")) return { verb: "cas", key, value, flags, index: casOf(call) };
+  const flags = query.has("flags") ? parseUintParam(query.get("flags")) : 0n;
+  if (query.has("cas")) return { verb: "cas", key, value, flags, index: parseCasIndex(call) };
   if (query.has("acquire")) return { verb: "lock", key, value, flags, session: query.get("acquire") };
   if (query.has("release")) return { verb: "unlock", key, value, flags, session: query.get("release") };
   return { verb: "set", key, value, flags };
 }
 
-function casOf(call: Call): number {
-  const index = uintOf(call.query.get("cas"));
+function parseCasIndex(call: Call): number {
+  const index = parseUintParam(call.query.get("cas"));
   return index > BigInt(Number.MAX_SAFE_INTEGER) ? Number.MAX_SAFE_INTEGER : Number(index);
 }
 
-/** Consul answers 500 to a number that is none. */
-function uintOf(text: string): bigint {
+/** Parses an unsigned integer. Invalid input results in a 500, as in Consul. */
+function parseUintParam(text: string): bigint {
   const value = parseUint(text);
   if (typeof value === "string") throw new KvorumError("internal", value);
   return value;
 }
 
-/** Names are in the order in which Consul's message has them. */
-function refuseConflicts(call: Call, names: readonly string[]): void {
-  const given = names.filter((name) => call.query.has(name));
-  if (given.length > 1) {
-    throw new BadRequestError(`Conflicting flags: ${given.map((name) => `${name}=${call.query.get(name)}`).join("&")}`);
+/**
+ * Rejects mutually exclusive parameters. `names` must be in the order of Consul's error message.
+ */
+function rejectConflictingParams(call: Call, names: readonly string[]): void {
+  const present = names.filter((name) => call.query.has(name));
+  if (present.length > 1) {
+    throw new BadRequestError(`Conflicting flags: ${present.map((name) => `${name}=${call.query.get(name)}`).join("&")}`);
   }
 }

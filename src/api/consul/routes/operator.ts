@@ -7,16 +7,19 @@ import {
   writeOperatorHealth,
   writeRaftConfiguration,
 } from "../../../model/index.ts";
-import { emptyAnswer, FALSE, jsonAnswer, TRUE } from "../answer.ts";
+import { emptyResponse, FALSE_RESPONSE, jsonResponse, TRUE_RESPONSE } from "../route-response.ts";
 import { decodeBody, jsonBody } from "../body.ts";
 import type { Call } from "../call.ts";
 import { badRequest } from "../errors.ts";
 import { TRACE_WAIT_MS } from "../limits.ts";
 import { parseUint } from "../numbers.ts";
 import { durationMs, READ_PARAMETERS, readOptions, WRITE_PARAMETERS, writeOptions } from "../reads.ts";
-import { asked, NO_BODY, type Route } from "../route.ts";
+import { queryParam, NO_BODY, type Route } from "../route.ts";
 
-/** Consul api-docs, operator. Adding a server and handing leadership over are Kvorum's own, for clusters formed without gossip. */
+/**
+ * Operator routes. Adding a server and transferring leadership are Kvorum extensions, for clusters
+ * formed without gossip.
+ */
 export const operatorRoutes: readonly Route[] = [
   {
     method: "GET",
@@ -26,16 +29,16 @@ export const operatorRoutes: readonly Route[] = [
     body: NO_BODY,
     answers: { 200: "Servers and the index of the configuration" },
     async handle(call, context) {
-      return jsonAnswer(writeRaftConfiguration(await context.backend.call("Operator.RaftConfiguration", { options: readOptions(call, context) })));
+      return jsonResponse(writeRaftConfiguration(await context.backend.call("Operator.RaftConfiguration", { options: readOptions(call, context) })));
     },
   },
   {
     method: "DELETE",
     path: "/v1/operator/raft/peer",
     about: "Remove a server from the cluster",
-    parameters: [asked("id", "text", "Its id"), asked("address", "text", "Its ip:port"), ...WRITE_PARAMETERS],
+    parameters: [queryParam("id", "text", "The server's ID"), queryParam("address", "text", "The server's ip:port"), ...WRITE_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "Nothing", 400: "Neither or both of id and address", 500: "No such server" },
+    answers: { 200: "The server was removed", 400: "Exactly one of id and address is required", 500: "No such server" },
     async handle(call, context) {
       const byId = call.query.has("id");
       const byAddress = call.query.has("address");
@@ -43,109 +46,109 @@ export const operatorRoutes: readonly Route[] = [
       if (byId && byAddress) throw badRequest("Must specify only one of ?id or ?address");
       const options = writeOptions(call, context);
       await context.backend.call("Operator.RaftRemovePeer", { id: call.query.get("id"), address: call.query.get("address"), byAddress, options });
-      return emptyAnswer(200);
+      return emptyResponse(200);
     },
   },
   {
     method: "PUT",
     path: "/v1/operator/kvorum/server",
-    about: "Add the server that listens at an address; it votes when it has caught up",
-    parameters: [asked("address", "text", "Its ip:port for server RPC"), ...WRITE_PARAMETERS],
+    about: "Add a server by address; it becomes a voter once it has caught up",
+    parameters: [queryParam("address", "text", "The server's RPC address, as ip:port"), ...WRITE_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "Its ID", 400: "No address", 500: "It cannot be asked, or may not be added" },
+    answers: { 200: "The server's ID", 400: "The address is missing", 500: "The server is unreachable or cannot be added" },
     async handle(call, context) {
       const address = call.query.get("address");
       if (address === "") throw badRequest("Must specify ?address with IP:port of the server to add");
       const { id } = await context.backend.call("Operator.RaftAddPeer", { address, options: writeOptions(call, context) });
-      return jsonAnswer(`{"ID":${JSON.stringify(id)}}`);
+      return jsonResponse(`{"ID":${JSON.stringify(id)}}`);
     },
   },
   {
     method: "PUT",
     path: "/v1/operator/kvorum/transfer-leader",
-    about: "Hand leadership to another server",
-    parameters: [asked("id", "text", "Its id; whoever is furthest on when left out"), ...WRITE_PARAMETERS],
+    about: "Transfer leadership to another server",
+    parameters: [queryParam("id", "text", "The target server's ID. Defaults to the most up-to-date server"), ...WRITE_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "true", 500: "Nobody can take it" },
+    answers: { 200: "true", 500: "No server can take over leadership" },
     async handle(call, context) {
       await context.backend.call("Operator.RaftTransferLeader", { id: call.query.get("id"), options: writeOptions(call, context) });
-      return TRUE;
+      return TRUE_RESPONSE;
     },
   },
   {
     method: "GET",
     path: "/v1/operator/kvorum/raft",
-    about: "Tell how far each server is: asked of each, now",
+    about: "Query each server for its current Raft state",
     parameters: WRITE_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "A list of ID, Node, Address, Voter; of those that answer also Role, Term, LastIndex, CommitIndex, AppliedIndex, LastContactMs" },
+    answers: { 200: "A list of ID, Node, Address, Voter. Servers that respond also have Role, Term, LastIndex, CommitIndex, AppliedIndex, LastContactMs" },
     async handle(call, context) {
       const servers = await context.backend.call("Operator.RaftServers", { options: writeOptions(call, context) });
-      return jsonAnswer(writeJson(servers.map(shownServer)));
+      return jsonResponse(writeJson(servers.map(toServerJson)));
     },
   },
   {
     method: "GET",
     path: "/v1/operator/kvorum/trace",
-    about: "Follow the next write through the log of the leader",
-    parameters: [asked("wait", "duration", "How long to wait for one; 2s when left out, 10s at most"), ...WRITE_PARAMETERS],
+    about: "Trace the next write through the leader's Raft log",
+    parameters: [queryParam("wait", "duration", "Maximum time to wait for a write. Defaults to 2s and is capped at 10s"), ...WRITE_PARAMETERS],
     body: NO_BODY,
     answers: {
-      200: "Index, Term, Bytes, Batch, and after how many milliseconds it was synced, held by others, committed and applied",
-      204: "Nothing was written",
+      200: "Index, Term, Bytes, Batch, and the milliseconds until the entry was synced, replicated, committed and applied",
+      204: "No write occurred before the timeout",
     },
     async handle(call, context) {
       const waitMs = call.query.has("wait") ? durationMs(call.query.get("wait"), "Invalid wait time") : TRACE_WAIT_MS;
       const trace = await context.backend.call("Operator.RaftTrace", { waitMs, options: writeOptions(call, context) });
-      return trace === undefined ? emptyAnswer(204) : jsonAnswer(writeJson(shownTrace(trace)));
+      return trace === undefined ? emptyResponse(204) : jsonResponse(writeJson(toTraceJson(trace)));
     },
   },
   {
     method: "GET",
     path: "/v1/operator/autopilot/configuration",
-    about: "Read autopilot's settings",
+    about: "Read the autopilot configuration",
     parameters: READ_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "The settings" },
+    answers: { 200: "The autopilot configuration" },
     async handle(call, context) {
-      return jsonAnswer(writeAutopilotConfig(await context.backend.call("Operator.AutopilotGetConfig", { options: readOptions(call, context) })));
+      return jsonResponse(writeAutopilotConfig(await context.backend.call("Operator.AutopilotGetConfig", { options: readOptions(call, context) })));
     },
   },
   {
     method: "PUT",
     path: "/v1/operator/autopilot/configuration",
-    about: "Write autopilot's settings; what is left out becomes zero",
-    parameters: [asked("cas", "integer", "Only if their ModifyIndex is this"), ...WRITE_PARAMETERS],
+    about: "Replace the autopilot configuration; omitted fields are set to zero",
+    parameters: [queryParam("cas", "integer", "Write only if the configuration's ModifyIndex equals this value"), ...WRITE_PARAMETERS],
     body: jsonBody("CleanupDeadServers, LastContactThreshold, MaxTrailingLogs, MinQuorum, ServerStabilizationTime"),
-    answers: { 200: "Whether they were written", 400: "The body or cas cannot be read" },
+    answers: { 200: "true if the configuration was written, otherwise false", 400: "The request body or cas is invalid" },
     async handle(call, context) {
       const config = decodeBody(call.body, decodeAutopilotConfig, "Bad request: Error parsing autopilot config: ");
-      const done = await context.backend.call("Operator.AutopilotSetConfig", { config, cas: casOf(call), options: writeOptions(call, context) });
-      return done ? TRUE : FALSE;
+      const done = await context.backend.call("Operator.AutopilotSetConfig", { config, cas: parseCasIndex(call), options: writeOptions(call, context) });
+      return done ? TRUE_RESPONSE : FALSE_RESPONSE;
     },
   },
   {
     method: "GET",
     path: "/v1/operator/autopilot/health",
-    about: "How the servers do",
+    about: "Get the health of the servers",
     parameters: READ_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "All are well", 429: "Some are not" },
+    answers: { 200: "All servers are healthy", 429: "At least one server is unhealthy" },
     async handle(call, context) {
       const health = await context.backend.call("Operator.AutopilotHealth", { options: readOptions(call, context) });
-      return jsonAnswer(writeOperatorHealth(health), [], health.healthy ? 200 : 429);
+      return jsonResponse(writeOperatorHealth(health), [], health.healthy ? 200 : 429);
     },
   },
 ];
 
-function casOf(call: Call): number | undefined {
+function parseCasIndex(call: Call): number | undefined {
   if (!call.query.has("cas")) return undefined;
   const index = parseUint(call.query.get("cas"));
   if (typeof index === "string") throw badRequest(`Error parsing cas value: ${index}`);
   return index > BigInt(Number.MAX_SAFE_INTEGER) ? Number.MAX_SAFE_INTEGER : Number(index);
 }
 
-function shownServer({ id, name, address, voter, stats }: RaftServerState): JsonValue {
+function toServerJson({ id, name, address, voter, stats }: RaftServerState): JsonValue {
   const base = { ID: id, Node: name, Address: address, Voter: voter };
   if (stats === undefined) return base;
   const { raft, lastIndex, lastContactMs } = stats;
@@ -153,7 +156,7 @@ function shownServer({ id, name, address, voter, stats }: RaftServerState): Json
   return { ...base, ...progress, LastIndex: lastIndex, ...(lastContactMs === undefined ? {} : { LastContactMs: lastContactMs }) };
 }
 
-function shownTrace({ leader, index, term, bytes, batch, syncedMs, followers, committedMs, appliedMs }: EntryTrace): JsonValue {
+function toTraceJson({ leader, index, term, bytes, batch, syncedMs, followers, committedMs, appliedMs }: EntryTrace): JsonValue {
   const ms = (value: number): number => Math.round(value * 100) / 100;
   return {
     Leader: leader,

@@ -1,80 +1,80 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type Consistency, type QuerySource, writeExecution, writeExplanation } from "../../../model/index.ts";
-import { type Answer, jsonAnswer, plainAnswer } from "../answer.ts";
-import { askCached } from "../cached.ts";
+import { type RouteResponse, jsonResponse, textResponse } from "../route-response.ts";
+import { readThroughCache } from "../cached.ts";
 import type { Call } from "../call.ts";
 import { parseBool, parseInteger } from "../numbers.ts";
-import { ask, effectiveHeaders, readAnswer, readOptions } from "../reads.ts";
+import { readBackend, effectiveHeaders, withReadErrorHeaders, readOptions } from "../reads.ts";
 import type { RouteContext } from "../route.ts";
-import { translatedFrom, translatedInstance } from "../translated.ts";
-import { nearOf } from "./catalog.ts";
+import { translateIfRemote, translateInstance } from "../translate-addresses.ts";
+import { getNearParam } from "./catalog.ts";
 
-/** Consul api-docs, execute prepared query. Does not wait, whatever `index` says. */
-export function executeQuery(call: Call, context: RouteContext): Promise<Answer> {
+/** Executes a prepared query. It never blocks, even if `index` is set. */
+export function executeQuery(call: Call, context: RouteContext): Promise<RouteResponse> {
   const options = { ...readOptions(call, context), minIndex: 0 };
-  const request = { idOrName: idOrName(call, "/execute"), connect: connectOf(call), limit: limitOf(call), source: sourceOf(call, context), options };
-  return readFound(async () => {
-    const { read, source } = await askCached(call, context, "Query.Execute", request);
+  const request = { idOrName: getQueryIdOrName(call, "/execute"), connect: parseConnectParam(call), limit: parseLimit(call), source: getQuerySource(call, context), options };
+  return runQueryRead(async () => {
+    const { read, source } = await readThroughCache(call, context, "Query.Execute", request);
     const headers = [...source, ...effectiveHeaders(read.meta, options.consistency)];
     const { found } = read;
-    const instances = translatedFrom(context, found.datacenter, found.instances, translatedInstance);
-    return jsonAnswer(writeExecution({ ...read, found: { ...found, instances } }, levelOf(options.consistency)), headers);
+    const instances = translateIfRemote(context, found.datacenter, found.instances, translateInstance);
+    return jsonResponse(writeExecution({ ...read, found: { ...found, instances } }, formatConsistency(options.consistency)), headers);
   }, call.query.has("cached"));
 }
 
-/** Consul api-docs, explain prepared query. */
-export function explainQuery(call: Call, context: RouteContext): Promise<Answer> {
+/** Returns a prepared query as it would be executed. */
+export function explainQuery(call: Call, context: RouteContext): Promise<RouteResponse> {
   const options = { ...readOptions(call, context), minIndex: 0 };
-  limitOf(call);
-  return readFound(async () => {
-    const { value, meta } = await ask(call, context, "Query.Resolve", { idOrName: idOrName(call, "/explain"), connect: false, explain: true, options });
-    return jsonAnswer(writeExplanation(value.query, meta, levelOf(options.consistency)), effectiveHeaders(meta, options.consistency));
+  parseLimit(call);
+  return runQueryRead(async () => {
+    const { value, meta } = await readBackend(call, context, "Query.Resolve", { idOrName: getQueryIdOrName(call, "/explain"), connect: false, explain: true, options });
+    return jsonResponse(writeExplanation(value.query, meta, formatConsistency(options.consistency)), effectiveHeaders(meta, options.consistency));
   });
 }
 
-/** A query that is not there has no headers of a read. */
-export function readFound(read: () => Promise<Answer>, throughCache = false): Promise<Answer> {
-  return readAnswer(async () => {
+/** Runs a prepared query read. An unknown query results in a 404 without read metadata headers. */
+export function runQueryRead(read: () => Promise<RouteResponse>, throughCache = false): Promise<RouteResponse> {
+  return withReadErrorHeaders(async () => {
     try {
       return await read();
     } catch (error) {
       if (!(error instanceof KvorumError) || error.code !== "not-found") throw error;
-      // what its cache could not get, Consul calls a failure
+      // Consul responds with 500 if the read went through its cache.
       if (throughCache) throw new KvorumError("internal", error.message, { cause: error });
-      return plainAnswer(404, error.message);
+      return textResponse(404, error.message);
     }
   });
 }
 
-function idOrName(call: Call, part: string): string {
+function getQueryIdOrName(call: Call, part: string): string {
   return call.name.endsWith(part) ? call.name.slice(0, -part.length) : call.name;
 }
 
-function levelOf(consistency: Consistency): string {
+function formatConsistency(consistency: Consistency): string {
   return consistency === "default" ? "leader" : consistency;
 }
 
-function limitOf(call: Call): number {
+function parseLimit(call: Call): number {
   const text = call.query.get("limit");
   const limit = text === "" ? 0 : parseInteger(text);
   if (typeof limit === "string") throw new KvorumError("internal", `Bad limit: ${limit}`);
   return Math.max(0, limit);
 }
 
-function connectOf(call: Call): boolean {
+function parseConnectParam(call: Call): boolean {
   const text = call.query.get("connect");
   const connect = text === "" ? false : parseBool(text);
   if (typeof connect === "string") throw new KvorumError("internal", `Error parsing 'connect' value: ${connect}`);
   return connect;
 }
 
-function sourceOf(call: Call, context: RouteContext): QuerySource {
+function getQuerySource(call: Call, context: RouteContext): QuerySource {
   const { datacenter, nodeName } = context.config;
-  return { near: nearOf(call, context), ip: clientOf(call), agent: nodeName, datacenter };
+  return { near: getNearParam(call, context), ip: getClientIp(call), agent: nodeName, datacenter };
 }
 
-/** The client's address: what a proxy says goes before whom we see. */
-function clientOf(call: Call): string {
+/** Returns the client's IP address, preferring `X-Forwarded-For` to the socket's address. */
+function getClientIp(call: Call): string {
   const forwarded = call.header("x-forwarded-for").split(",", 1)[0]?.trim() ?? "";
   if (/^[0-9a-fA-F.:]{2,45}$/.test(forwarded)) return forwarded;
   return (call.source.remoteAddress ?? "").replace(/^::ffff:/, "");

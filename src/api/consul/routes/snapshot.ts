@@ -1,45 +1,47 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
 import type { ReadOptions } from "../../../model/index.ts";
-import { bytesAnswer, emptyAnswer, metaHeaders } from "../answer.ts";
+import { bytesResponse, emptyResponse, metaHeaders } from "../route-response.ts";
 import type { Call } from "../call.ts";
-import { datacenterOf, writeOptions } from "../reads.ts";
-import { asked, NO_BODY, type Route, type RouteContext } from "../route.ts";
+import { getTargetDatacenter, writeOptions } from "../reads.ts";
+import { queryParam, NO_BODY, type Route, type RouteContext } from "../route.ts";
 
-const DC = asked("dc", "text", "The datacenter; that of the agent when left out");
+const DC = queryParam("dc", "text", "The target datacenter. Defaults to the agent's datacenter");
 
-/** Consul api-docs, snapshots. */
 export const snapshotRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/snapshot",
-    about: "Save the whole state",
-    parameters: [DC, asked("stale", "presence", "Any server may answer, from what it has")],
+    about: "Save a snapshot of the cluster state",
+    parameters: [DC, queryParam("stale", "presence", "Allow any server to respond, possibly with stale data")],
     body: NO_BODY,
     answers: { 200: "A gzipped archive with checksums" },
     async handle(call, context) {
       const { chunks, meta } = await context.backend.saveSnapshot({ options: snapshotOptions(call, context) });
-      return bytesAnswer("application/x-gzip", { chunks }, metaHeaders(meta));
+      return bytesResponse("application/x-gzip", { chunks }, metaHeaders(meta));
     },
   },
   {
     method: "PUT",
     path: "/v1/snapshot",
-    about: "Put a saved state in the place of the present one",
+    about: "Replace the cluster state with a snapshot",
     parameters: [DC],
-    body: { kind: "stream", about: "A gzipped archive, as it was saved" },
-    answers: { 200: "Nothing: it is restored", 500: "The archive is damaged or is none; nothing was changed" },
+    body: { kind: "stream", about: "A snapshot archive from GET /v1/snapshot" },
+    answers: { 200: "The snapshot was restored", 500: "The archive is corrupt or is not a snapshot; the state is unchanged" },
     async handle(call, context) {
       if (call.query.has("stale")) throw new KvorumError("internal", "stale not allowed for restore");
       await context.backend.restoreSnapshot({ options: writeOptions(call, context), body: call.stream });
-      return emptyAnswer(200);
+      return emptyResponse(200);
     },
   },
 ];
 
-/** Unlike other reads, stale and consistent may stand together here: stale wins nothing and loses nothing. */
+/**
+ * Parses the read options for a snapshot. Unlike other reads, `stale` may be combined with
+ * `consistent`, which is ignored.
+ */
 function snapshotOptions(call: Call, context: RouteContext): ReadOptions {
   return {
-    datacenter: datacenterOf(call, context),
+    datacenter: getTargetDatacenter(call, context),
     token: call.token,
     consistency: call.query.has("stale") ? "stale" : "default",
     maxStaleMs: undefined,

@@ -1,35 +1,34 @@
 import { quoteJson } from "../../../lib/util/json.ts";
-import { writeTexts } from "../../../model/index.ts";
-import { jsonAnswer } from "../answer.ts";
-import { datacenterOf, readOptions } from "../reads.ts";
-import { asked, NO_BODY, type Route } from "../route.ts";
+import { writeStringList } from "../../../model/index.ts";
+import { jsonResponse } from "../route-response.ts";
+import { getTargetDatacenter, readOptions } from "../reads.ts";
+import { queryParam, NO_BODY, type Route } from "../route.ts";
 
-const DC = asked("dc", "text", "The datacenter to ask");
+const DC = queryParam("dc", "text", "The datacenter to query");
 
-/** Consul api-docs, status. */
 export const statusRoutes: readonly Route[] = [
   {
     method: "GET",
     path: "/v1/status/leader",
-    about: "The address of the leader",
+    about: "Get the leader's address",
     parameters: [DC],
     body: NO_BODY,
-    answers: { 200: "ip:port as text; empty when there is none" },
+    answers: { 200: "The address as an ip:port string, or an empty string if there is no leader" },
     async handle(call, context) {
-      readOptions(call, context); // refused here too
-      return jsonAnswer(quoteJson(await context.backend.call("Status.Leader", { datacenter: datacenterOf(call, context) })));
+      readOptions(call, context); // Only validates the options.
+      return jsonResponse(quoteJson(await context.backend.call("Status.Leader", { datacenter: getTargetDatacenter(call, context) })));
     },
   },
   {
     method: "GET",
     path: "/v1/status/peers",
-    about: "The addresses of the servers",
+    about: "List the addresses of the Raft peers",
     parameters: [DC],
     body: NO_BODY,
     answers: { 200: "A list of ip:port" },
     async handle(call, context) {
-      readOptions(call, context); // refused here too
-      return jsonAnswer(writeTexts(await context.backend.call("Status.Peers", { datacenter: datacenterOf(call, context) })));
+      readOptions(call, context); // Only validates the options.
+      return jsonResponse(writeStringList(await context.backend.call("Status.Peers", { datacenter: getTargetDatacenter(call, context) })));
     },
   },
 ];

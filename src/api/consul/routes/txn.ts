@@ -2,21 +2,20 @@ import { unreachable } from "../../../lib/util/assert.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { goQuoteBytes } from "../../../lib/util/go-quote.ts";
 import { decodeTxn, type TxnOp, writeTxnErrors, writeTxnResults } from "../../../model/index.ts";
-import { jsonAnswer, metaHeaders } from "../answer.ts";
+import { jsonResponse, metaHeaders } from "../route-response.ts";
 import { decodeBody } from "../body.ts";
-import { warned } from "../live-agent.ts";
-import { ask, READ_PARAMETERS, readOptions, writeOptions } from "../reads.ts";
+import { addLiveAgentWarning } from "../live-agent.ts";
+import { readBackend, READ_PARAMETERS, readOptions, writeOptions } from "../reads.ts";
 import type { Route, RouteContext } from "../route.ts";
 
-/** Operations that one transaction may have. Consul api-docs, transactions. */
+/** Maximum number of operations per transaction, as in Consul. */
 const MAX_OPS = 64;
 
-/** Consul api-docs, transactions. */
 export const txnRoutes: readonly Route[] = [
   {
     method: "PUT",
     path: "/v1/txn",
-    about: "Do all of a list of operations, or none",
+    about: "Apply a list of operations atomically",
     parameters: READ_PARAMETERS,
     body: {
       kind: "collect",
@@ -27,41 +26,41 @@ export const txnRoutes: readonly Route[] = [
         `Request body(${size} bytes) too large, max size: ${limit} bytes. See https://www.consul.io/docs/agent/options.html#txn_max_req_len.`,
     },
     answers: {
-      200: "Results; with X-Kvorum-Warning when a node that was written to has a live agent",
-      400: "The body cannot be read",
-      409: "Errors: nothing was done",
-      413: "Too large, too many operations, or it reads more than 64 MiB",
+      200: "The results. X-Kvorum-Warning is set if a modified node has a live agent",
+      400: "The request body is invalid",
+      409: "The transaction was rolled back; the body lists the errors",
+      413: "The request is too large, has too many operations, or reads more than 64 MiB",
     },
     async handle(call, context) {
       const request = decodeBody(call.body, (body) => decodeTxn(body, context.config.datacenter), "Failed to parse body: ");
       if (request.given > MAX_OPS) throw new KvorumError("too-large", `Transaction contains too many operations (${request.given} > ${MAX_OPS})`);
-      for (const op of request.ops) refuseLargeValue(op, context);
+      for (const op of request.ops) rejectLargeValue(op, context);
       if (request.writes) {
         const options = writeOptions(call, context);
         const { results, errors } = await context.backend.call("Txn.Apply", { ops: request.ops, options });
-        if (errors.length > 0) return jsonAnswer(answerText(results, errors, ""), [], 409);
-        return warned(jsonAnswer(answerText(results, errors, ""), [], 200), context, writtenNodes(request.ops), options);
+        if (errors.length > 0) return jsonResponse(formatTxnResponse(results, errors, ""), [], 409);
+        return addLiveAgentWarning(jsonResponse(formatTxnResponse(results, errors, ""), [], 200), context, writtenNodes(request.ops), options);
       }
       const options = { ...readOptions(call, context), minIndex: 0 };
-      const { value, meta } = await ask(call, context, "Txn.Read", { ops: request.ops, options });
-      const told = `,"Index":0,"LastContact":${Math.trunc(meta.lastContactMs) * 1_000_000},"KnownLeader":${meta.knownLeader},"ConsistencyLevel":""`;
-      // no blocking: the index is left out of the headers
-      return jsonAnswer(answerText(value.results, value.errors, told), metaHeaders(meta).slice(2), value.errors.length > 0 ? 409 : 200);
+      const { value, meta } = await readBackend(call, context, "Txn.Read", { ops: request.ops, options });
+      const metaFields = `,"Index":0,"LastContact":${Math.trunc(meta.lastContactMs) * 1_000_000},"KnownLeader":${meta.knownLeader},"ConsistencyLevel":""`;
+      // Transactions do not support blocking, so the index header is omitted.
+      return jsonResponse(formatTxnResponse(value.results, value.errors, metaFields), metaHeaders(meta).slice(2), value.errors.length > 0 ? 409 : 200);
     },
   },
 ];
 
-/** Nodes that something was written of. */
+/** Returns the names of the nodes that the operations write to. */
 function writtenNodes(ops: readonly TxnOp[]): ReadonlySet<string> {
   const nodes = new Set<string>();
   for (const op of ops) {
     if (op.kind === "kv" || op.kind === "refused" || (op.verb !== "set" && op.verb !== "cas")) continue;
-    nodes.add(nodeOf(op));
+    nodes.add(getOpNode(op));
   }
   return nodes;
 }
 
-function nodeOf(op: Exclude<TxnOp, { readonly kind: "kv" | "refused" }>): string {
+function getOpNode(op: Exclude<TxnOp, { readonly kind: "kv" | "refused" }>): string {
   switch (op.kind) {
     case "node":
       return op.node.node;
@@ -78,11 +77,11 @@ function bodyLimit(config: RouteContext["config"]): number {
   return Math.max(config.kvMaxValueBytes, config.txnMaxBytes);
 }
 
-function answerText(results: Parameters<typeof writeTxnResults>[0], errors: Parameters<typeof writeTxnErrors>[0], told: string): string {
-  return errors.length > 0 ? `{"Results":null,"Errors":${writeTxnErrors(errors)}${told}}` : `{"Results":${writeTxnResults(results)},"Errors":null${told}}`;
+function formatTxnResponse(results: Parameters<typeof writeTxnResults>[0], errors: Parameters<typeof writeTxnErrors>[0], metaFields: string): string {
+  return errors.length > 0 ? `{"Results":null,"Errors":${writeTxnErrors(errors)}${metaFields}}` : `{"Results":${writeTxnResults(results)},"Errors":null${metaFields}}`;
 }
 
-function refuseLargeValue(op: TxnOp, context: RouteContext): void {
+function rejectLargeValue(op: TxnOp, context: RouteContext): void {
   if (op.kind !== "kv" || !("value" in op.op)) return;
   const limit = context.config.kvMaxValueBytes;
   const size = op.op.value.byteLength;

@@ -7,17 +7,17 @@ import { MAX_EVENTS_BACKLOG_BYTES } from "../limits.ts";
 import type { TimedEvent } from "./log.ts";
 import { formatTime } from "./time.ts";
 
-export interface Span {
+export interface EventQuery {
   readonly since: bigint;
-  /** `undefined`: for ever. */
+  /** `undefined` means no end time. */
   readonly until: bigint | undefined;
-  /** As the client gave them. */
+  /** The client's raw `filters` parameter. */
   readonly filters: string;
   readonly signal: AbortSignal;
 }
 
-/** The engine's events as they come, an event a line. Rejects with its refusal, and with `unavailable`. */
-export async function* engineEvents(engine: Engine, { since, until, filters, signal }: Span): AsyncGenerator<TimedEvent> {
+/** Streams the local engine's events. Rejects with the engine's error, or with `unavailable`. */
+export async function* engineEvents(engine: Engine, { since, until, filters, signal }: EventQuery): AsyncGenerator<TimedEvent> {
   const query = new URLSearchParams({
     since: formatTime(since),
     ...(until === undefined ? {} : { until: formatTime(until) }),
@@ -26,8 +26,8 @@ export async function* engineEvents(engine: Engine, { since, until, filters, sig
   const stream: IncomingMessage = await engine.stream({ method: "GET", path: `/events?${query}`, signal });
   stream.setEncoding("utf8");
   let rest = "";
-  for await (const piece of stream as AsyncIterable<string>) {
-    const lines = (rest + piece).split("\n");
+  for await (const chunk of stream as AsyncIterable<string>) {
+    const lines = (rest + chunk).split("\n");
     rest = lines.pop() ?? "";
     if (rest.length > MAX_EVENTS_BACKLOG_BYTES) throw new KvorumError("too-large", `The engine sent an event of more than ${MAX_EVENTS_BACKLOG_BYTES} bytes`);
     for (const line of lines) {

@@ -1,9 +1,9 @@
 import type { Clock } from "../../../lib/platform/index.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { ClusterEvent } from "../../../model/index.ts";
-import { MAX_EVENTS_KEPT } from "../limits.ts";
+import { MAX_RETAINED_EVENTS } from "../limits.ts";
 
-/** An event with its time, nanoseconds since 1970. */
+/** An event with its Unix time in nanoseconds. */
 export interface TimedEvent {
   readonly event: JsonObject;
   readonly at: bigint;
@@ -11,10 +11,10 @@ export interface TimedEvent {
 
 const NS_PER_MS = 1_000_000n;
 
-/** The last events of the cluster, for those who ask what has happened, and for those who listen. */
+/** Retains recent cluster events and publishes new ones to subscribers. */
 export class EventLog {
   readonly #clock: Clock;
-  readonly #kept: TimedEvent[] = [];
+  readonly #events: TimedEvent[] = [];
   readonly #listeners = new Set<(timed: TimedEvent) => void>();
   #last = 0n;
 
@@ -24,19 +24,19 @@ export class EventLog {
 
   add({ type, action, id, attributes }: ClusterEvent): void {
     const now = BigInt(Math.floor(this.#clock.wall())) * NS_PER_MS;
-    // several in one millisecond keep their order
+    // Keep timestamps strictly increasing, so that events within one millisecond stay ordered.
     const at = now > this.#last ? now : this.#last + 1n;
     this.#last = at;
     const time = Number(at / 1_000_000_000n);
     const timed = { at, event: { Type: type, Action: action, Actor: { ID: id, Attributes: attributes }, scope: "swarm", time, timeNano: at } };
-    this.#kept.push(timed);
-    if (this.#kept.length > MAX_EVENTS_KEPT) this.#kept.shift();
+    this.#events.push(timed);
+    if (this.#events.length > MAX_RETAINED_EVENTS) this.#events.shift();
     for (const listener of this.#listeners) listener(timed);
   }
 
-  /** Those that are still kept, from a time on. */
+  /** Returns the retained events at or after `since`. */
   from(since: bigint): TimedEvent[] {
-    return this.#kept.filter(({ at }) => at >= since);
+    return this.#events.filter(({ at }) => at >= since);
   }
 
   onEvent(listener: (timed: TimedEvent) => void): Disposable {

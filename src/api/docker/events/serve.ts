@@ -3,73 +3,77 @@ import type { Clock } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { type JsonValue, writeJson } from "../../../lib/util/json.ts";
 import { JsonSyntaxError, parseWholeJson } from "../../../lib/util/json-parse.ts";
-import { apiHeaders } from "../answer.ts";
+import { apiHeaders } from "../response.ts";
 import { MAX_EVENTS_BACKLOG_BYTES } from "../limits.ts";
-import type { ApiFacts } from "../node-engine.ts";
-import type { EngineApiContext } from "../own.ts";
-import { engineEvents, type Span } from "./engine-events.ts";
-import { isWanted } from "./filter.ts";
+import type { ApiServerInfo } from "../node-engine.ts";
+import type { EngineApiContext } from "../system-routes.ts";
+import { engineEvents, type EventQuery } from "./engine-events.ts";
+import { matchesEventFilters } from "./filter.ts";
 import type { TimedEvent } from "./log.ts";
-import { timeOf } from "./time.ts";
+import { parseEngineTimestamp } from "./time.ts";
 
 /**
- * `GET /events`: those of this node's engine and, on managers, those of the cluster. What has happened comes first, in the order of the times, then what happens,
- * until the time asked for or until one side ends. Rejects before anything is sent.
+ * Serves `GET /events` from the local engine and, on managers, the cluster. Sends past events in
+ * time order, then live events until `until` or until either side disconnects. Invalid parameters
+ * are rejected before anything is sent.
  */
 export async function serveEvents(
   context: EngineApiContext,
   response: ServerResponse,
-  { query, facts }: { readonly query: string; readonly facts: ApiFacts },
+  { query, facts }: { readonly query: string; readonly facts: ApiServerInfo },
 ): Promise<void> {
-  const asked = new URLSearchParams(query);
-  const [since, until] = [timeOf(asked.get("since")), timeOf(asked.get("until"))];
+  const params = new URLSearchParams(query);
+  const [since, until] = [parseEngineTimestamp(params.get("since")), parseEngineTimestamp(params.get("until"))];
   if (since !== undefined && until !== undefined && since > until)
-    throw new KvorumError("bad-request", `\`since\` time (${asked.get("since")}) cannot be after \`until\` time (${asked.get("until")})`);
-  const filters = asked.get("filters") ?? "";
-  const wanted = filtersIn(filters);
-  const gone = new AbortController();
-  response.once("close", () => gone.abort());
-  const span = { filters, signal: gone.signal };
+    throw new KvorumError("bad-request", `\`since\` time (${params.get("since")}) cannot be after \`until\` time (${params.get("until")})`);
+  const filters = params.get("filters") ?? "";
+  const wanted = parseFilters(filters);
+  const disconnect = new AbortController();
+  response.once("close", () => disconnect.abort());
+  const span = { filters, signal: disconnect.signal };
 
   const now = BigInt(Math.floor(context.platform.clock.wall())) * 1_000_000n;
   const isOver = until !== undefined && until <= now;
-  const past = since === undefined ? [] : await pastEvents(context, { ...span, since, until: isOver ? until : now });
+  const past = since === undefined ? [] : await getPastEvents(context, { ...span, since, until: isOver ? until : now });
   response.writeHead(200, { ...apiHeaders(facts), "Content-Type": "application/json" });
   response.flushHeaders();
-  const tell = ({ event, at }: TimedEvent): void => {
-    if (event["scope"] === "swarm" && !isWanted(event, wanted)) return;
+  const emit = ({ event, at }: TimedEvent): void => {
+    if (event["scope"] === "swarm" && !matchesEventFilters(event, wanted)) return;
     if (until !== undefined && at > until) return;
     response.write(`${writeJson(event)}\n`);
-    // events do not wait for a client that does not read
+    // Disconnect a slow client instead of buffering without limit.
     if (response.writableLength > MAX_EVENTS_BACKLOG_BYTES) response.destroy();
   };
-  for (const event of past) tell(event);
-  if (!isOver) await liveEvents(context, { ...span, since: now + 1n, until }, tell);
+  for (const event of past) emit(event);
+  if (!isOver) await streamLiveEvents(context, { ...span, since: now + 1n, until }, emit);
   response.end();
 }
 
-async function pastEvents({ engine, events }: EngineApiContext, span: Span & { readonly until: bigint }): Promise<readonly TimedEvent[]> {
+async function getPastEvents({ engine, events }: EngineApiContext, span: EventQuery & { readonly until: bigint }): Promise<readonly TimedEvent[]> {
   const all = events.from(span.since).filter(({ at }) => at <= span.until);
   if (engine !== undefined) for await (const event of engineEvents(engine.client, span)) all.push(event);
   return all.sort((a, b) => (a.at < b.at ? -1 : a.at > b.at ? 1 : 0));
 }
 
-/** Resolves when the time is over, the client has gone or the engine has ended its stream. */
-async function liveEvents({ engine, events, platform }: EngineApiContext, span: Span, tell: (event: TimedEvent) => void): Promise<void> {
-  for (const event of events.from(span.since)) tell(event);
-  using _ours = events.onEvent(tell);
+/**
+ * Streams live events until `until` is reached, the client disconnects or the engine ends its
+ * stream.
+ */
+async function streamLiveEvents({ engine, events, platform }: EngineApiContext, span: EventQuery, emit: (event: TimedEvent) => void): Promise<void> {
+  for (const event of events.from(span.since)) emit(event);
+  using _ours = events.onEvent(emit);
   if (engine === undefined) {
     await waitUntil(platform.clock, span);
     return;
   }
   try {
-    for await (const event of engineEvents(engine.client, span)) tell(event);
+    for await (const event of engineEvents(engine.client, span)) emit(event);
   } catch (error) {
     if (!span.signal.aborted) throw error;
   }
 }
 
-function waitUntil(clock: Clock, { until, signal }: Span): Promise<void> {
+function waitUntil(clock: Clock, { until, signal }: EventQuery): Promise<void> {
   return new Promise((done) => {
     const timer = until === undefined ? undefined : clock.after(Math.max(0, Number(until / 1_000_000n) - clock.wall()), done);
     signal.addEventListener("abort", () => {
@@ -79,7 +83,7 @@ function waitUntil(clock: Clock, { until, signal }: Span): Promise<void> {
   });
 }
 
-function filtersIn(text: string): JsonValue {
+function parseFilters(text: string): JsonValue {
   if (text === "") return {};
   try {
     return parseWholeJson(text);

@@ -1,10 +1,10 @@
-import { type Group, leaf } from "../../tree.ts";
+import { type CommandGroup, leaf } from "../../tree.ts";
 
-const aclPolicy: Group = {
+const aclPolicy: CommandGroup = {
   kind: "group",
   synopsis: "Manages policies",
   usage: "acl policy <subcommand> [options]",
-  help: "A policy is a set of rules, which tokens and roles have by its name.",
+  help: "A policy is a named set of rules that can be attached to tokens and roles.",
   commands: {
     create: leaf("Creates a policy", async () => (await import("./policy.ts")).policyCreate),
     delete: leaf("Removes a policy", async () => (await import("./policy.ts")).policyDelete),
@@ -14,11 +14,11 @@ const aclPolicy: Group = {
   },
 };
 
-const aclRole: Group = {
+const aclRole: CommandGroup = {
   kind: "group",
   synopsis: "Manages roles",
   usage: "acl role <subcommand> [options]",
-  help: "A role is a set of policies and identities that tokens get together.",
+  help: "A role is a named set of policies and identities that can be attached to tokens.",
   commands: {
     create: leaf("Creates a role", async () => (await import("./role.ts")).roleCreate),
     delete: leaf("Removes a role", async () => (await import("./role.ts")).roleDelete),
@@ -28,11 +28,11 @@ const aclRole: Group = {
   },
 };
 
-const aclToken: Group = {
+const aclToken: CommandGroup = {
   kind: "group",
   synopsis: "Manages tokens",
   usage: "acl token <subcommand> [options]",
-  help: "A token says who asks. Its SecretID is what a request carries, its AccessorID what it is managed by.",
+  help: "A token identifies the caller. Requests carry its SecretID, and management commands refer to it by its AccessorID.",
   commands: {
     clone: leaf("Copies a token", async () => (await import("./token.ts")).tokenClone),
     create: leaf("Creates a token", async () => (await import("./token.ts")).tokenCreate),
@@ -43,11 +43,11 @@ const aclToken: Group = {
   },
 };
 
-const aclMethod: Group = {
+const aclMethod: CommandGroup = {
   kind: "group",
   synopsis: "Manages auth methods",
   usage: "acl auth-method <subcommand> [options]",
-  help: "An auth method recognises people and programs by something other than a token, and lets them log in.",
+  help: "An auth method lets users and applications exchange an external credential for an ACL token.",
   commands: {
     create: leaf("Creates an auth method", async () => (await import("./method.ts")).methodCreate),
     delete: leaf("Removes an auth method", async () => (await import("./method.ts")).methodDelete),
@@ -57,11 +57,11 @@ const aclMethod: Group = {
   },
 };
 
-const aclRule: Group = {
+const aclRule: CommandGroup = {
   kind: "group",
   synopsis: "Manages binding rules",
   usage: "acl binding-rule <subcommand> [options]",
-  help: "A binding rule says what a login by an auth method grants.",
+  help: "A binding rule defines the permissions granted by logging in with an auth method.",
   commands: {
     create: leaf("Creates a binding rule", async () => (await import("./method.ts")).ruleCreate),
     delete: leaf("Removes a binding rule", async () => (await import("./method.ts")).ruleDelete),
@@ -71,24 +71,20 @@ const aclRule: Group = {
   },
 };
 
-/** `acl`, with the commands of Consul 1.8.7. */
-export const acl: Group = {
+/** The `acl` command group, matching Consul 1.8.7. */
+export const acl: CommandGroup = {
   kind: "group",
   synopsis: "Manages access control",
   usage: "acl <subcommand> [options] [args]",
-  help: `Manages who may do what: tokens, policies and roles. For instance, make the first token, then one for a web server:
-
-    $ kvorum acl bootstrap
-    $ kvorum acl policy create -name web -rules 'service "web" { policy = "write" }'
-    $ kvorum acl token create -policy-name web`,
+  help: "Manages ACL tokens, policies and roles. For example, to create the initial token and then a token for a web server:\n\n    $ kvorum acl bootstrap\n    $ kvorum acl policy create -name web -rules 'service \"web\" { policy = \"write\" }'\n    $ kvorum acl token create -policy-name web",
   commands: {
     "auth-method": aclMethod,
     "binding-rule": aclRule,
-    bootstrap: leaf("Creates the first token", async () => (await import("./others.ts")).bootstrap),
+    bootstrap: leaf("Creates the initial management token", async () => (await import("./misc-commands.ts")).bootstrap),
     policy: aclPolicy,
     role: aclRole,
-    "set-agent-token": leaf("Sets a token of an agent", async () => (await import("./others.ts")).setAgentToken),
+    "set-agent-token": leaf("Sets one of an agent's ACL tokens", async () => (await import("./misc-commands.ts")).setAgentToken),
     token: aclToken,
-    "translate-rules": leaf("Turns rules of the old kind into those of today", async () => (await import("./others.ts")).translateRules),
+    "translate-rules": leaf("Translates legacy rules to the current syntax", async () => (await import("./misc-commands.ts")).translateRules),
   },
 };

@@ -1,19 +1,19 @@
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { FlagSpec, Flags } from "../../flags.ts";
 
-const many = (name: string, help: string): FlagSpec => ({ name, kind: "strings", value: "value", help: `${help} May be given several times.` });
+const repeatableFlag = (name: string, help: string): FlagSpec => ({ name, kind: "strings", value: "value", help: `${help} May be specified multiple times.` });
 
-/** What a role or a token is to grant. */
+/** Flags that attach policies and identities to a role or token. */
 export const GRANT_FLAGS: readonly FlagSpec[] = [
-  many("policy-id", "ID of a policy to grant."),
-  many("policy-name", "Name of a policy to grant."),
-  many("service-identity", "A service to stand for: NAME, or NAME:DATACENTER1,DATACENTER2."),
-  many("node-identity", "A node to stand for: NAME:DATACENTER."),
+  repeatableFlag("policy-id", "ID of a policy to grant."),
+  repeatableFlag("policy-name", "Name of a policy to grant."),
+  repeatableFlag("service-identity", "Service identity to grant: NAME or NAME:DATACENTER1,DATACENTER2."),
+  repeatableFlag("node-identity", "Node identity to grant: NAME:DATACENTER."),
 ];
-export const ROLE_FLAGS: readonly FlagSpec[] = [many("role-id", "ID of a role to grant."), many("role-name", "Name of a role to grant.")];
+export const ROLE_FLAGS: readonly FlagSpec[] = [repeatableFlag("role-id", "ID of a role to grant."), repeatableFlag("role-name", "Name of a role to grant.")];
 
-/** The members of a body that the flags ask for. */
-export function grantsOf(flags: Flags): JsonObject {
+/** Builds the policy, role and identity fields of a request body from flags. */
+export function buildGrants(flags: Flags): JsonObject {
   const links = (kind: string): JsonObject[] => [
     ...flags.strings(`${kind}-id`).map((id) => ({ ID: id })),
     ...flags.strings(`${kind}-name`).map((name) => ({ Name: name })),
@@ -22,12 +22,12 @@ export function grantsOf(flags: Flags): JsonObject {
     Policies: links("policy"),
     Roles: links("role"),
     ServiceIdentities: flags.strings("service-identity").map((text) => {
-      const [name = "", where = ""] = text.split(":");
-      return { ServiceName: name, Datacenters: where === "" ? [] : where.split(",") };
+      const [name = "", datacenters = ""] = text.split(":");
+      return { ServiceName: name, Datacenters: datacenters === "" ? [] : datacenters.split(",") };
     }),
     NodeIdentities: flags.strings("node-identity").map((text) => {
-      const [name = "", where = ""] = text.split(":");
-      return { NodeName: name, Datacenter: where };
+      const [name = "", datacenters = ""] = text.split(":");
+      return { NodeName: name, Datacenter: datacenters };
     }),
   };
 }

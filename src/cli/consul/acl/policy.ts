@@ -1,43 +1,43 @@
 import { isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { NAMESPACE_FLAG } from "../../api-flags.ts";
-import { asking, refused } from "../../asking.ts";
+import { withApiClient, failCommand } from "../../command-helpers.ts";
 import type { Command } from "../../command.ts";
 import type { FlagSpec } from "../../flags.ts";
 import { readTextArgument } from "../../input.ts";
-import { API, deleteCommand, found, ID_FLAG, type Kind, listCommand, NAME_FLAG, readCommand, writeRow } from "./rows.ts";
-import { metaLines, OUTPUT_FLAGS, textOf } from "./shown.ts";
+import { ACL_API_FLAGS, createAclDeleteCommand, found, createIdFlag, type AclResourceKind, createAclListCommand, createNameFlag, createAclReadCommand, writeAclResource } from "./resources.ts";
+import { formatMetaLines, OUTPUT_FLAGS, toDisplayText } from "./format.ts";
 
-const POLICY: Kind = {
-  word: "policy",
+const POLICY: AclResourceKind = {
+  subcommand: "policy",
   name: "policy",
-  one: "/v1/acl/policy",
-  all: "/v1/acl/policies",
+  itemPath: "/v1/acl/policy",
+  listPath: "/v1/acl/policies",
   key: "ID",
   listedBy: "Name",
-  shown: {
+  layout: {
     width: 14,
     lines: (row, { meta, listed }) => [
-      ["ID", textOf(row["ID"])],
-      ...(listed ? [] : [["Name", textOf(row["Name"])] as const]),
-      ["Description", textOf(row["Description"])],
+      ["ID", toDisplayText(row["ID"])],
+      ...(listed ? [] : [["Name", toDisplayText(row["Name"])] as const]),
+      ["Description", toDisplayText(row["Description"])],
       ["Datacenters", Array.isArray(row["Datacenters"]) ? row["Datacenters"].join(", ") : ""],
-      ...metaLines(row, meta),
-      ...(listed ? [] : [["Rules", textOf(row["Rules"])] as const]),
+      ...formatMetaLines(row, meta),
+      ...(listed ? [] : [["Rules", toDisplayText(row["Rules"])] as const]),
     ],
   },
 };
 
-const WHAT: readonly FlagSpec[] = [
+const POLICY_FLAGS: readonly FlagSpec[] = [
   ...OUTPUT_FLAGS,
   NAMESPACE_FLAG,
-  { name: "description", kind: "string", help: "What the policy is for." },
-  { name: "rules", kind: "string", help: "The rules; @FILE for those of a file, - for standard input." },
-  { name: "valid-datacenter", kind: "strings", value: "value", help: "A datacenter where it is valid; all when not given. May be given several times." },
+  { name: "description", kind: "string", help: "Description of the policy." },
+  { name: "rules", kind: "string", help: "Policy rules. Use @FILE to read a file, or - for standard input." },
+  { name: "valid-datacenter", kind: "strings", value: "value", help: "Datacenter in which the policy is valid. Defaults to all. May be specified multiple times." },
 ];
 
-export const policyList = listCommand(POLICY);
-export const policyRead = readCommand(POLICY);
-export const policyDelete = deleteCommand(POLICY);
+export const policyList = createAclListCommand(POLICY);
+export const policyRead = createAclReadCommand(POLICY);
+export const policyDelete = createAclDeleteCommand(POLICY);
 
 export const policyCreate: Command = {
   usage: "acl policy create -name NAME [options]",
@@ -45,40 +45,38 @@ export const policyCreate: Command = {
 
     $ kvorum acl policy create -name web -rules 'service "web" { policy = "write" }'
     $ kvorum acl policy create -name readers -rules @readers.hcl`,
-  api: API,
-  flags: [...WHAT, NAME_FLAG(POLICY)],
+  api: ACL_API_FLAGS,
+  flags: [...POLICY_FLAGS, createNameFlag(POLICY)],
   async run(flags, terminal) {
-    if (flags.string("name") === "") return refused(terminal, "Missing require '-name' flag");
-    return asking({ flags, terminal, fault: "Failed to create new policy" }, async (client) => {
+    if (flags.string("name") === "") return failCommand(terminal, "Missing require '-name' flag");
+    return withApiClient({ flags, terminal, fault: "Failed to create new policy" }, async (client) => {
       const rules = await readTextArgument(flags.string("rules"), terminal);
       const body = { Name: flags.string("name"), Description: flags.string("description"), Datacenters: [...flags.strings("valid-datacenter")], Rules: rules };
-      return writeRow(client, POLICY, { path: POLICY.one, body }, { flags, terminal });
+      return writeAclResource(client, POLICY, { path: POLICY.itemPath, body }, { flags, terminal });
     });
   },
 };
 
 export const policyUpdate: Command = {
   usage: "acl policy update [options]",
-  help: `Changes a policy. What no flag names stays as it is, unless -no-merge is given.
-
-    $ kvorum acl policy update -name web -rules @web.hcl`,
-  api: API,
-  flags: [...WHAT, ID_FLAG(POLICY), NAME_FLAG(POLICY), { name: "no-merge", kind: "bool", help: "Replaces everything but the ID." }],
+  help: "Updates a policy. Unspecified fields keep their values unless -no-merge is set.\n\n    $ kvorum acl policy update -name web -rules @web.hcl",
+  api: ACL_API_FLAGS,
+  flags: [...POLICY_FLAGS, createIdFlag(POLICY), createNameFlag(POLICY), { name: "no-merge", kind: "bool", help: "Replaces everything but the ID." }],
   async run(flags, terminal) {
-    if (flags.string("id") === "" && flags.string("name") === "") return refused(terminal, "Must specify either the -id or -name parameters");
+    if (flags.string("id") === "" && flags.string("name") === "") return failCommand(terminal, "Must specify either the -id or -name parameters");
     return found({ flags, terminal }, POLICY, async (client, key) => {
-      const path = `${POLICY.one}/${key}`;
-      const now = await client.json("GET", path);
-      const before: JsonObject = isJsonObject(now) && !flags.bool("no-merge") ? now : {};
-      const rules = flags.has("rules") ? await readTextArgument(flags.string("rules"), terminal) : textOf(before["Rules"]);
-      const where = flags.strings("valid-datacenter");
+      const path = `${POLICY.itemPath}/${key}`;
+      const current = await client.json("GET", path);
+      const before: JsonObject = isJsonObject(current) && !flags.bool("no-merge") ? current : {};
+      const rules = flags.has("rules") ? await readTextArgument(flags.string("rules"), terminal) : toDisplayText(before["Rules"]);
+      const datacenters = flags.strings("valid-datacenter");
       const body = {
-        Name: flags.string("name") || textOf(isJsonObject(now) ? now["Name"] : ""),
-        Description: flags.string("description", textOf(before["Description"])),
-        Datacenters: where.length > 0 ? [...where] : (before["Datacenters"] ?? []),
+        Name: flags.string("name") || toDisplayText(isJsonObject(current) ? current["Name"] : ""),
+        Description: flags.string("description", toDisplayText(before["Description"])),
+        Datacenters: datacenters.length > 0 ? [...datacenters] : (before["Datacenters"] ?? []),
         Rules: rules,
       };
-      return writeRow(client, POLICY, { path, body }, { flags, terminal });
+      return writeAclResource(client, POLICY, { path, body }, { flags, terminal });
     });
   },
 };

@@ -1,56 +1,54 @@
 import { isJsonArray, isJsonObject, type JsonObject } from "../../../lib/util/json.ts";
 import { NAMESPACE_FLAG } from "../../api-flags.ts";
-import { asking, refused } from "../../asking.ts";
+import { withApiClient, failCommand } from "../../command-helpers.ts";
 import type { Command } from "../../command.ts";
 import type { FlagSpec } from "../../flags.ts";
-import { GRANT_FLAGS, grantsNothing, grantsOf } from "./grants.ts";
-import { API, deleteCommand, found, ID_FLAG, type Kind, listCommand, NAME_FLAG, readCommand, writeRow } from "./rows.ts";
-import { grantLines, metaLines, OUTPUT_FLAGS, textOf } from "./shown.ts";
+import { GRANT_FLAGS, grantsNothing, buildGrants } from "./grants.ts";
+import { ACL_API_FLAGS, createAclDeleteCommand, found, createIdFlag, type AclResourceKind, createAclListCommand, createNameFlag, createAclReadCommand, writeAclResource } from "./resources.ts";
+import { formatGrantLines, formatMetaLines, OUTPUT_FLAGS, toDisplayText } from "./format.ts";
 
-const ROLE: Kind = {
-  word: "role",
+const ROLE: AclResourceKind = {
+  subcommand: "role",
   name: "role",
-  one: "/v1/acl/role",
-  all: "/v1/acl/roles",
+  itemPath: "/v1/acl/role",
+  listPath: "/v1/acl/roles",
   key: "ID",
   listedBy: "Name",
-  shown: {
+  layout: {
     width: 14,
     lines: (row, { meta, listed }) => [
-      ["ID", textOf(row["ID"])],
-      ...(listed ? [] : [["Name", textOf(row["Name"])] as const]),
-      ["Description", textOf(row["Description"])],
-      ...metaLines(row, meta),
-      ...grantLines(row),
+      ["ID", toDisplayText(row["ID"])],
+      ...(listed ? [] : [["Name", toDisplayText(row["Name"])] as const]),
+      ["Description", toDisplayText(row["Description"])],
+      ...formatMetaLines(row, meta),
+      ...formatGrantLines(row),
     ],
   },
 };
 
-const WHAT: readonly FlagSpec[] = [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...GRANT_FLAGS, { name: "description", kind: "string", help: "What the role is for." }];
+const COMMON_FLAGS: readonly FlagSpec[] = [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...GRANT_FLAGS, { name: "description", kind: "string", help: "Description of the role." }];
 
-export const roleList = listCommand(ROLE);
-export const roleRead = readCommand(ROLE, [], (flags) =>
-  flags.string("id") === "" && flags.string("name") !== "" ? `${ROLE.one}/name/${encodeURIComponent(flags.string("name"))}` : undefined,
+export const roleList = createAclListCommand(ROLE);
+export const roleRead = createAclReadCommand(ROLE, [], (flags) =>
+  flags.string("id") === "" && flags.string("name") !== "" ? `${ROLE.itemPath}/name/${encodeURIComponent(flags.string("name"))}` : undefined,
 );
-export const roleDelete = deleteCommand(ROLE);
+export const roleDelete = createAclDeleteCommand(ROLE);
 
 export const roleCreate: Command = {
   usage: "acl role create -name NAME [options]",
-  help: `Creates a role: policies and identities that tokens get together.
-
-    $ kvorum acl role create -name deployers -policy-name web -service-identity db`,
-  api: API,
-  flags: [...WHAT, NAME_FLAG(ROLE)],
+  help: "Creates a role: a named set of policies and identities that can be attached to tokens.\n\n    $ kvorum acl role create -name deployers -policy-name web -service-identity db",
+  api: ACL_API_FLAGS,
+  flags: [...COMMON_FLAGS, createNameFlag(ROLE)],
   async run(flags, terminal) {
-    if (flags.string("name") === "") return refused(terminal, "Missing require '-name' flag");
-    const { Roles: none, ...grants } = grantsOf(flags);
+    if (flags.string("name") === "") return failCommand(terminal, "Missing require '-name' flag");
+    const { Roles: none, ...grants } = buildGrants(flags);
     if (grantsNothing(grants))
-      return refused(terminal, "Cannot create a role without specifying -policy-name, -policy-id, -service-identity, or -node-identity at least once");
-    return asking({ flags, terminal, fault: "Failed to create new role" }, (client) =>
-      writeRow(
+      return failCommand(terminal, "Cannot create a role without specifying -policy-name, -policy-id, -service-identity, or -node-identity at least once");
+    return withApiClient({ flags, terminal, fault: "Failed to create new role" }, (client) =>
+      writeAclResource(
         client,
         ROLE,
-        { path: ROLE.one, body: { Name: flags.string("name"), Description: flags.string("description"), ...grants } },
+        { path: ROLE.itemPath, body: { Name: flags.string("name"), Description: flags.string("description"), ...grants } },
         { flags, terminal },
       ),
     );
@@ -59,30 +57,28 @@ export const roleCreate: Command = {
 
 export const roleUpdate: Command = {
   usage: "acl role update -id ID [options]",
-  help: `Changes a role. What the flags grant is added, unless -no-merge is given.
-
-    $ kvorum acl role update -id 160d274d -policy-name readers`,
-  api: API,
-  flags: [...WHAT, ID_FLAG(ROLE), NAME_FLAG(ROLE), { name: "no-merge", kind: "bool", help: "Replaces everything but the ID." }],
+  help: "Updates a role. The specified policies and identities are added to the existing ones unless -no-merge is set.\n\n    $ kvorum acl role update -id 160d274d -policy-name readers",
+  api: ACL_API_FLAGS,
+  flags: [...COMMON_FLAGS, createIdFlag(ROLE), createNameFlag(ROLE), { name: "no-merge", kind: "bool", help: "Replaces everything but the ID." }],
   async run(flags, terminal) {
-    if (flags.string("id") === "") return refused(terminal, "Cannot update a role without specifying the -id parameter");
+    if (flags.string("id") === "") return failCommand(terminal, "Cannot update a role without specifying the -id parameter");
     return found({ flags, terminal }, ROLE, async (client, key) => {
-      const path = `${ROLE.one}/${key}`;
-      const now = await client.json("GET", path);
-      const before: JsonObject = isJsonObject(now) && !flags.bool("no-merge") ? now : {};
-      const { Roles: none, ...grants } = grantsOf(flags);
-      const joined = Object.fromEntries(
+      const path = `${ROLE.itemPath}/${key}`;
+      const current = await client.json("GET", path);
+      const before: JsonObject = isJsonObject(current) && !flags.bool("no-merge") ? current : {};
+      const { Roles: none, ...grants } = buildGrants(flags);
+      const merged = Object.fromEntries(
         Object.entries(grants).map(([name, added]) => [
           name,
           [...(isJsonArray(before[name] ?? null) ? (before[name] as readonly JsonObject[]) : []), ...(added as readonly JsonObject[])],
         ]),
       );
       const body = {
-        Name: flags.string("name") || textOf(isJsonObject(now) ? now["Name"] : ""),
-        Description: flags.string("description", textOf(before["Description"])),
-        ...joined,
+        Name: flags.string("name") || toDisplayText(isJsonObject(current) ? current["Name"] : ""),
+        Description: flags.string("description", toDisplayText(before["Description"])),
+        ...merged,
       };
-      return writeRow(client, ROLE, { path, body }, { flags, terminal });
+      return writeAclResource(client, ROLE, { path, body }, { flags, terminal });
     });
   },
 };

@@ -3,24 +3,24 @@ import { createWriteStream } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { type Client, pause } from "../../../api/client/index.ts";
 import { goTime, realClock } from "../../../lib/platform/index.ts";
-import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
-import { fileError } from "../../../lib/util/file-error.ts";
+import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
+import { toFileError } from "../../../lib/util/file-error.ts";
 import { indentJson, writeJson } from "../../../lib/util/json.ts";
 import type { Terminal } from "../../command.ts";
 
-/** What can be captured, in Consul's order. */
-export const TARGETS = ["metrics", "logs", "pprof", "host", "agent", "cluster"] as const;
-export type Target = (typeof TARGETS)[number];
+/** Capture targets, in Consul's order. */
+export const CAPTURE_TARGETS = ["metrics", "logs", "pprof", "host", "agent", "cluster"] as const;
+export type CaptureTarget = (typeof CAPTURE_TARGETS)[number];
 
-export function isTarget(text: string): text is Target {
-  return TARGETS.some((target) => target === text);
+export function isCaptureTarget(text: string): text is CaptureTarget {
+  return CAPTURE_TARGETS.some((target) => target === text);
 }
 
-/** Log of one interval that is kept; an agent that says more is cut short. */
+/** Maximum size of the log captured per interval. Further output is discarded. */
 const LOG_BYTES_MAX = 64 * 1024 * 1024;
 
-/** What does not change: target, file and where it is asked for. */
-const STILL: readonly (readonly [target: Target, file: string, path: string, query: Readonly<Record<string, string>>])[] = [
+/** Targets that are captured once, with their output file and API request. */
+const STATIC_TARGETS: readonly (readonly [target: CaptureTarget, file: string, path: string, query: Readonly<Record<string, string>>])[] = [
   ["host", "host.json", "/v1/agent/host", {}],
   ["agent", "agent.json", "/v1/agent/self", {}],
   ["cluster", "cluster.json", "/v1/agent/members", { wan: "1" }],
@@ -29,60 +29,63 @@ const STILL: readonly (readonly [target: Target, file: string, path: string, que
 interface CaptureOptions {
   readonly client: Client;
   readonly terminal: Pick<Terminal, "print" | "error">;
-  readonly folder: string;
-  readonly targets: readonly Target[];
+  readonly directory: string;
+  readonly targets: readonly CaptureTarget[];
   readonly durationMs: number;
   readonly intervalMs: number;
-  /** Ends the capture early; what is there stays. */
+  /** Stops the capture early. Files already written are kept. */
   readonly signal: AbortSignal;
 }
 
-/** Writes down what an agent tells of itself, in files named as Consul's: what does not change once, the rest in a folder for each interval. */
-export class Capture {
-  readonly #with: CaptureOptions;
+/**
+ * Captures an agent's state using Consul's file names. Static data is written once; other data goes
+ * in one directory per interval.
+ */
+export class DebugCapture {
+  readonly #options: CaptureOptions;
 
   constructor(options: CaptureOptions) {
-    this.#with = options;
+    this.#options = options;
   }
 
-  async still(): Promise<void> {
-    for (const [target, file, path, query] of STILL) {
-      if (this.#wants(target)) await this.#told(file, async () => this.write(file, writeJson(await this.#with.client.json("GET", path, { query }))));
+  async captureStatic(): Promise<void> {
+    for (const [target, file, path, query] of STATIC_TARGETS) {
+      if (this.#isEnabled(target)) await this.#tryCapture(file, async () => this.write(file, writeJson(await this.#options.client.json("GET", path, { query }))));
     }
   }
 
-  /** Metrics, log and profiles, interval after interval until the time is over. */
-  async moving(): Promise<void> {
-    const { terminal, durationMs, intervalMs, signal } = this.#with;
-    if (!(["metrics", "logs", "pprof"] as const).some((target) => this.#wants(target))) return;
+  /** Captures metrics, logs and profiles at each interval until the duration has elapsed. */
+  async captureDynamic(): Promise<void> {
+    const { terminal, durationMs, intervalMs, signal } = this.#options;
+    if (!(["metrics", "logs", "pprof"] as const).some((target) => this.#isEnabled(target))) return;
     const began = realClock.now();
     terminal.print(`==> Beginning capture interval ${goTime(realClock.wall())} (0)`);
     for (let number = 1; !signal.aborted && realClock.now() - began < durationMs; number++) {
       const leftMs = Math.min(intervalMs, durationMs - (realClock.now() - began));
-      const over = new AbortController();
-      const end = pause(leftMs, AbortSignal.any([signal, over.signal]));
+      const controller = new AbortController();
+      const end = pause(leftMs, AbortSignal.any([signal, controller.signal]));
       const folder = String(Math.trunc(realClock.wall() / 1_000));
-      await this.#interval(folder, { ms: leftMs, end });
+      await this.#captureInterval(folder, { ms: leftMs, end });
       if (!signal.aborted) terminal.print(`==> Capture successful ${goTime(realClock.wall())} (${number})`);
       await end;
-      over.abort();
+      controller.abort();
     }
   }
 
-  /** JSON is laid out. Rejects with `FileError`. */
+  /** Writes indented JSON to a file. Rejects with `FileError`. */
   async write(file: string, json: string): Promise<void> {
     await this.#save(file, `${indentJson(json, "\t")}`);
   }
 
-  async #interval(folder: string, { ms, end }: { readonly ms: number; readonly end: Promise<void> }): Promise<void> {
-    const { client, folder: root } = this.#with;
+  async #captureInterval(folder: string, { ms, end }: { readonly ms: number; readonly end: Promise<void> }): Promise<void> {
+    const { client, directory: root } = this.#options;
     await mkdir(`${root}/${folder}`);
     const tasks: Promise<void>[] = [];
-    if (this.#wants("metrics")) {
-      tasks.push(this.#told("metrics", async () => this.write(`${folder}/metrics.json`, writeJson(await client.json("GET", "/v1/agent/metrics")))));
+    if (this.#isEnabled("metrics")) {
+      tasks.push(this.#tryCapture("metrics", async () => this.write(`${folder}/metrics.json`, writeJson(await client.json("GET", "/v1/agent/metrics")))));
     }
-    if (this.#wants("logs")) tasks.push(this.#told("logs", () => this.#log(`${folder}/consul.log`, end)));
-    if (this.#wants("pprof")) {
+    if (this.#isEnabled("logs")) tasks.push(this.#tryCapture("logs", () => this.#captureLog(`${folder}/consul.log`, end)));
+    if (this.#isEnabled("pprof")) {
       const seconds = String(Math.max(1, Math.trunc(ms / 1_000)));
       const profiles = {
         "heap.prof": "heap",
@@ -90,35 +93,35 @@ export class Capture {
         "profile.prof": `profile?seconds=${seconds}`,
         "trace.out": `trace?seconds=${seconds}`,
       };
-      for (const [file, path] of Object.entries(profiles)) tasks.push(this.#told(file, () => this.#profile(`${folder}/${file}`, path)));
+      for (const [file, path] of Object.entries(profiles)) tasks.push(this.#tryCapture(file, () => this.#captureProfile(`${folder}/${file}`, path)));
     }
     await Promise.all(tasks);
   }
 
-  async #profile(file: string, path: string): Promise<void> {
-    const { client, signal } = this.#with;
+  async #captureProfile(file: string, path: string): Promise<void> {
+    const { client, signal } = this.#options;
     const { body, headers } = await client.ask("GET", `/debug/pprof/${path}`, { signal });
-    // an agent of Kvorum gives what V8 has, which other programs open than Go's profiles
+    // Kvorum agents return V8 profiles, which need different tools and file extensions than Go's.
     const json = headers["content-type"]?.startsWith("application/json") === true;
     await this.#save(json ? file.replace(/\.prof$/, file.endsWith("profile.prof") ? ".cpuprofile" : ".json") : file, body);
   }
 
-  /** The log until the interval is over. */
-  async #log(file: string, end: Promise<void>): Promise<void> {
-    const { client, folder } = this.#with;
-    const over = new AbortController();
-    void end.then(() => over.abort());
+  /** Streams the agent's log to a file until the interval ends. */
+  async #captureLog(file: string, end: Promise<void>): Promise<void> {
+    const { client, directory: folder } = this.#options;
+    const controller = new AbortController();
+    void end.then(() => controller.abort());
     const out = createWriteStream(`${folder}/${file}`);
     let bytes = 0;
     try {
-      const message = await client.open("GET", "/v1/agent/monitor", { query: { loglevel: "DEBUG" }, signal: over.signal });
+      const message = await client.open("GET", "/v1/agent/monitor", { query: { loglevel: "DEBUG" }, signal: controller.signal });
       for await (const chunk of message as AsyncIterable<Buffer>) {
         bytes += chunk.length;
         if (bytes > LOG_BYTES_MAX) break;
         out.write(chunk);
       }
     } catch (error) {
-      if (!over.signal.aborted) throw error;
+      if (!controller.signal.aborted) throw error;
     } finally {
       out.end();
       await once(out, "close");
@@ -126,23 +129,23 @@ export class Capture {
   }
 
   async #save(file: string, content: string | Uint8Array): Promise<void> {
-    const path = `${this.#with.folder}/${file}`;
+    const path = `${this.#options.directory}/${file}`;
     await writeFile(path, content).catch((error: unknown) => {
-      throw fileError(error, "open", path);
+      throw toFileError(error, "open", path);
     });
   }
 
-  #wants(target: Target): boolean {
-    return this.#with.targets.includes(target);
+  #isEnabled(target: CaptureTarget): boolean {
+    return this.#options.targets.includes(target);
   }
 
-  /** A part that cannot be had is told, and the others are captured all the same. */
-  async #told(what: string, task: () => Promise<void>): Promise<void> {
+  /** Runs one capture step and reports its failure, so that the other steps can continue. */
+  async #tryCapture(what: string, task: () => Promise<void>): Promise<void> {
     try {
       await task();
     } catch (error) {
-      if (!(error instanceof KvorumError) || this.#with.signal.aborted) return;
-      this.#with.terminal.error(`==> Cannot capture ${what}: ${messageOf(error)}`);
+      if (!(error instanceof KvorumError) || this.#options.signal.aborted) return;
+      this.#options.terminal.error(`==> Cannot capture ${what}: ${getErrorMessage(error)}`);
     }
   }
 }

@@ -1,38 +1,42 @@
 import { type Alias, type Document, isAlias, isMap, isScalar, isSeq, LineCounter, type ParsedNode, parseDocument, Scalar, visit, type YAMLMap } from "yaml";
 import type { Environment } from "../../../api/client/index.ts";
 import { MAX_VALUES } from "./limits.ts";
-import { composeFault, type Place, type Value } from "./values.ts";
-import { withVariables } from "./variables.ts";
+import { createComposeError, type ComposeLocation, type ComposeValue } from "./values.ts";
+import { interpolateVariables } from "./variables.ts";
 
-/** What YAML takes for nothing when it stands without quotes. */
+/** Unquoted scalars that YAML treats as null. */
 const EMPTY = new Set(["", "~", "null", "Null", "NULL"]);
 
-/** Reads YAML or JSON, and fills in variables. Throws a `BadRequestError` with file and line. */
-export function readDocument(file: string, text: string, env: Environment): Value {
+/**
+ * Parses YAML or JSON and interpolates variables. Throws a `BadRequestError` with the file and
+ * line.
+ */
+export function readDocument(file: string, text: string, env: Environment): ComposeValue {
   try {
     return read(file, text, env);
   } catch (error) {
-    if (error instanceof RangeError) throw composeFault({ file, line: 1, path: "" }, "the file nests too deeply"); // the stack has no room for it
+    // The parser overflowed the call stack.
+    if (error instanceof RangeError) throw createComposeError({ file, line: 1, path: "" }, "the file nests too deeply");
     throw error;
   }
 }
 
-function read(file: string, text: string, env: Environment): Value {
+function read(file: string, text: string, env: Environment): ComposeValue {
   const lines = new LineCounter();
   const document = parseDocument(text, { schema: "failsafe", lineCounter: lines, prettyErrors: false, uniqueKeys: false });
-  const [fault] = document.errors;
-  if (fault?.message.includes("call stack") === true) throw new RangeError(fault.message);
-  if (fault !== undefined) throw composeFault({ file, line: lines.linePos(fault.pos[0]).line, path: "" }, fault.message);
-  return new Reading(file, document, lines, env).value(document.contents, "");
+  const [parseError] = document.errors;
+  if (parseError?.message.includes("call stack") === true) throw new RangeError(parseError.message);
+  if (parseError !== undefined) throw createComposeError({ file, line: lines.linePos(parseError.pos[0]).line, path: "" }, parseError.message);
+  return new DocumentReader(file, document, lines, env).value(document.contents, "");
 }
 
-class Reading {
+class DocumentReader {
   readonly #file: string;
   readonly #aliasTargets = new Map<Alias, unknown>();
   readonly #lines: LineCounter;
   readonly #env: Environment;
-  /** References can make much out of little. */
-  #left = MAX_VALUES;
+  /** Remaining value budget. Aliases can expand a small file exponentially. */
+  #remaining = MAX_VALUES;
 
   constructor(file: string, document: Document, lines: LineCounter, env: Environment) {
     this.#file = file;
@@ -48,49 +52,53 @@ class Reading {
     this.#env = env;
   }
 
-  value(node: unknown, path: string, line = 1): Value {
-    const at = this.#place(node, path, line);
-    if (--this.#left < 0) throw composeFault(at, `the file has more than ${MAX_VALUES} values`);
+  value(node: unknown, path: string, line = 1): ComposeValue {
+    const at = this.#locate(node, path, line);
+    if (--this.#remaining < 0) throw createComposeError(at, `the file has more than ${MAX_VALUES} values`);
     if (isAlias(node)) return this.value(this.#aliasTargets.get(node), path, at.line);
     if (isMap(node)) return { at, kind: "map", entries: this.#entries(node, at) };
     if (isSeq(node)) return { at, kind: "list", items: node.items.map((item, index) => this.value(item, `${path}.${index}`, at.line)) };
     if (!isScalar(node) || (node.type === Scalar.PLAIN && EMPTY.has(String(node.value)))) return { at, kind: "empty" };
-    return { at, kind: "text", text: this.#filledIn(String(node.value), at) };
+    return { at, kind: "text", text: this.#interpolate(String(node.value), at) };
   }
 
-  #entries(map: YAMLMap, at: Place): Map<string, Value> {
-    const own = new Map<string, Value>();
-    const merged = new Map<string, Value>();
+  #entries(map: YAMLMap, at: ComposeLocation): Map<string, ComposeValue> {
+    const own = new Map<string, ComposeValue>();
+    const merged = new Map<string, ComposeValue>();
     for (const { key, value } of map.items) {
       const name = isScalar(key) ? String(key.value) : "";
       const inner = at.path === "" ? name : `${at.path}.${name}`;
-      const line = this.#place(key, inner, at.line).line;
-      // x-… is for whoever wrote it: other parts refer to it, and get the variables filled in there
+      const line = this.#locate(key, inner, at.line).line;
+      // Skip top-level `x-` extension fields. Their variables are interpolated where they are
+      // referenced.
       if (at.path === "" && name.startsWith("x-")) continue;
       const read = this.value(value, name === "<<" ? at.path : inner, line);
       if (name !== "<<") own.set(name, { ...read, at: { ...read.at, line } });
-      else for (const [other, taken] of this.#taken(read)) if (!merged.has(other)) merged.set(other, taken);
+      else for (const [other, taken] of this.#getMergedEntries(read)) if (!merged.has(other)) merged.set(other, taken);
     }
     return new Map([...merged, ...own]);
   }
 
-  /** What `<<` takes over: a mapping, or the first of several that has a key. */
-  #taken(value: Value): readonly (readonly [string, Value])[] {
+  /**
+   * Returns the entries that a `<<` key merges from a mapping or a list of mappings. Earlier
+   * mappings take precedence.
+   */
+  #getMergedEntries(value: ComposeValue): readonly (readonly [string, ComposeValue])[] {
     if (value.kind === "map") return [...value.entries];
-    if (value.kind === "list") return value.items.flatMap((item) => this.#taken(item));
-    throw composeFault(value.at, "<< takes over a mapping");
+    if (value.kind === "list") return value.items.flatMap((item) => this.#getMergedEntries(item));
+    throw createComposeError(value.at, "the value of << must be a mapping");
   }
 
-  #place(node: unknown, path: string, line: number): Place {
+  #locate(node: unknown, path: string, line: number): ComposeLocation {
     const begin = (node as ParsedNode | undefined)?.range?.[0];
     return { file: this.#file, path, line: begin === undefined ? line : this.#lines.linePos(begin).line };
   }
 
-  #filledIn(text: string, at: Place): string {
+  #interpolate(text: string, at: ComposeLocation): string {
     try {
-      return withVariables(text, this.#env);
+      return interpolateVariables(text, this.#env);
     } catch (error) {
-      throw composeFault(at, error instanceof Error ? error.message : String(error));
+      throw createComposeError(at, error instanceof Error ? error.message : String(error));
     }
   }
 }

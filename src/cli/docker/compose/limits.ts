@@ -1,2 +1,5 @@
-/** Values of one compose file with what its references repeat: some thousand are much. */
+/**
+ * Maximum number of values in a Compose file after expanding aliases. Large files have a few
+ * thousand.
+ */
 export const MAX_VALUES = 100_000;

@@ -3,57 +3,60 @@ import type { Environment } from "../../../api/client/index.ts";
 import { unreachable } from "../../../lib/util/assert.ts";
 import type { Terminal } from "../../command.ts";
 import { readStdinText, readText } from "../../input.ts";
-import { environmentOf } from "../spec/environment.ts";
+import { loadEnvironmentVariables } from "../spec/environment.ts";
 import { readDocument } from "./document.ts";
-import { overlaid } from "./merge.ts";
+import { mergeComposeValues } from "./merge.ts";
 import { type Compose, type ComposeService, composeFile } from "./schema.ts";
-import { composeFault, type Place, type Value } from "./values.ts";
+import { createComposeError, type ComposeLocation, type ComposeValue } from "./values.ts";
 
-/** What compose files say together. */
+/** The merged contents of one or more Compose files. */
 export interface Stack {
   readonly compose: Compose;
-  /** That of the first file: paths begin there. */
-  readonly folder: string;
-  /** Where something stands that turns out to be wrong later. */
-  readonly placeOf: (...path: readonly string[]) => Place;
+  /** Directory of the first file, against which relative paths are resolved. */
+  readonly directory: string;
+  /** Returns the source location of a key, for error messages. */
+  readonly locate: (...path: readonly string[]) => ComposeLocation;
 }
 
-export interface ServiceOfStack {
+export interface StackService {
   readonly stack: Stack;
-  /** What the stack is called. */
+  /** Name of the stack. */
   readonly name: string;
-  /** The key of the service. */
+  /** The service's key in the Compose file. */
   readonly key: string;
   readonly service: ComposeService;
 }
 
-/** Reads compose files and lays each over those before it; `-` is standard input. Rejects with `FileError`, or a `BadRequestError` that says what is wrong where. */
+/**
+ * Reads and merges Compose files, with later files overriding earlier ones. `-` is standard input.
+ * Rejects with `FileError`, or a `BadRequestError` that includes the source location.
+ */
 export async function loadStack(files: readonly string[], terminal: Terminal): Promise<Stack> {
   const [first = "-"] = files;
-  const folder = first === "-" ? process.cwd() : dirname(resolve(first));
-  const values: Value[] = [];
+  const directory = first === "-" ? process.cwd() : dirname(resolve(first));
+  const values: ComposeValue[] = [];
   let compose: Compose = {};
   for (const file of files) {
     const text = file === "-" ? await readStdinText(terminal) : await readText(file);
     const value = readDocument(file === "-" ? "standard input" : file, text, terminal.env);
-    if (value.kind !== "map") throw composeFault(value.at, "a compose file is a mapping with services in it");
+    if (value.kind !== "map") throw createComposeError(value.at, "a compose file is a mapping with services in it");
     values.push(value);
     const read = composeFile(value);
-    compose = overlaid(compose, { ...read, services: await withEnvironments(read.services ?? {}, folder, terminal.env) });
+    compose = mergeComposeValues(compose, { ...read, services: await inlineEnvFiles(read.services ?? {}, directory, terminal.env) });
   }
-  return { compose, folder, placeOf: (...path) => placeIn(values, path) };
+  return { compose, directory, locate: (...path) => findLocation(values, path) };
 }
 
-/** Files with variables are read here, as those of secrets and configs are: the nodes do not have them. */
-async function withEnvironments(
+/** Inlines each service's `env_file` entries, because the nodes cannot read the client's files. */
+async function inlineEnvFiles(
   services: Readonly<Record<string, ComposeService>>,
-  folder: string,
+  directory: string,
   env: Environment,
 ): Promise<Readonly<Record<string, ComposeService>>> {
   const all: Record<string, ComposeService> = {};
   for (const [name, { env_file: files = [], environment = {}, ...service }] of Object.entries(services)) {
     const lines: string[] = [];
-    for (const { path = "", required = true } of files) lines.push(...(await environmentIn(resolve(folder, path), required, env)));
+    for (const { path = "", required = true } of files) lines.push(...(await readEnvFile(resolve(directory, path), required, env)));
     const own = Object.entries(environment).map(([key, value]) => [key, value ?? env[key] ?? null] as const);
     const read = lines.map((line) => [line.split("=")[0] ?? "", line.slice(line.indexOf("=") + 1)] as const);
     all[name] = { ...service, environment: Object.fromEntries([...read, ...own]) };
@@ -61,23 +64,23 @@ async function withEnvironments(
   return all;
 }
 
-async function environmentIn(file: string, required: boolean, env: Environment): Promise<readonly string[]> {
+async function readEnvFile(file: string, required: boolean, env: Environment): Promise<readonly string[]> {
   try {
-    return await environmentOf([file], [], env);
+    return await loadEnvironmentVariables([file], [], env);
   } catch (error) {
     if (required) throw error;
     return [];
   }
 }
 
-/** The place of the last key of a path that is there, in the last file that has it. */
-function placeIn(values: readonly Value[], path: readonly string[]): Place {
-  let best: { readonly depth: number; readonly at: Place } | undefined;
+/** Returns the location of the deepest existing key of a path, preferring later files. */
+function findLocation(values: readonly ComposeValue[], path: readonly string[]): ComposeLocation {
+  let best: { readonly depth: number; readonly at: ComposeLocation } | undefined;
   for (const value of values) {
-    let here: Value | undefined = value;
+    let here: ComposeValue | undefined = value;
     let found = { depth: 0, at: value.at };
     for (const [depth, key] of path.entries()) {
-      here = childOf(here, key);
+      here = getChild(here, key);
       if (here === undefined) break;
       found = { depth: depth + 1, at: here.at };
     }
@@ -86,8 +89,8 @@ function placeIn(values: readonly Value[], path: readonly string[]): Place {
   return best?.at ?? { file: "", line: 1, path: "" };
 }
 
-/** What a mapping has under a key, or the item of a list that says it. */
-function childOf(value: Value, key: string): Value | undefined {
+/** Returns a mapping's value for the key, or the list item that names the key. */
+function getChild(value: ComposeValue, key: string): ComposeValue | undefined {
   switch (value.kind) {
     case "map":
       return value.entries.get(key);

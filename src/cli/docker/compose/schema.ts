@@ -1,4 +1,4 @@
-import { portsOf } from "../spec/ports.ts";
+import { parsePublishFlag } from "../spec/ports.ts";
 import {
   bytes,
   command,
@@ -7,42 +7,42 @@ import {
   list,
   mapping,
   pairs,
-  parsed,
+  parseWith,
   permissions,
   type ReadBy,
   type Reader,
-  shortOr,
-  some,
+  shortOrLong,
+  oneOrMany,
   struct,
   text,
-  truth,
-  whole,
-  word,
+  booleanValue,
+  integer,
+  oneOf,
 } from "./readers.ts";
-import { composeFault, type Value } from "./values.ts";
-import { shortVolume } from "./volumes.ts";
+import { createComposeError, type ComposeValue } from "./values.ts";
+import { parseShortVolume } from "./volumes.ts";
 
-/** Read and not looked at: the cluster has nothing for it. */
+/** Accepts and ignores a key that has no equivalent in the cluster. */
 const unused: Reader<true> = () => true;
 
-/** What a stack cannot do, and what does it instead. */
-function instead(advice: string): Reader<never> {
-  return ({ at }: Value) => {
-    throw composeFault(at, `not supported in a stack: ${advice}`);
+/** Returns a reader that rejects an unsupported key and suggests an alternative. */
+function unsupported(advice: string): Reader<never> {
+  return ({ at }: ComposeValue) => {
+    throw createComposeError(at, `not supported in a stack: ${advice}`);
   };
 }
 
-const LIMITS = instead("set limits with deploy.resources");
+const LIMITS = unsupported("set limits with deploy.resources");
 
-const port = struct({ target: whole, published: whole, protocol: word("tcp", "udp", "sctp"), mode: word("ingress", "host"), name: text, app_protocol: text });
+const port = struct({ target: integer, published: integer, protocol: oneOf("tcp", "udp", "sctp"), mode: oneOf("ingress", "host"), name: text, app_protocol: text });
 export type ComposePort = ReadBy<typeof port>;
 
-/** The short form may stand for a range of them. */
+/** Reads a list of ports. The short syntax can expand to a range. */
 const ports: Reader<readonly ComposePort[]> = (value) =>
   list(
-    shortOr<readonly ComposePort[]>(
-      parsed((given) =>
-        portsOf(given).map(({ TargetPort: target = 0, PublishedPort: published, Protocol: protocol = "tcp", PublishMode: mode = "ingress" }) => ({
+    shortOrLong<readonly ComposePort[]>(
+      parseWith((input) =>
+        parsePublishFlag(input).map(({ TargetPort: target = 0, PublishedPort: published, Protocol: protocol = "tcp", PublishMode: mode = "ingress" }) => ({
           target,
           ...(published === undefined ? {} : { published }),
           protocol,
@@ -51,20 +51,20 @@ const ports: Reader<readonly ComposePort[]> = (value) =>
       ),
       (long) => {
         const read = port(long);
-        if (read.target === undefined) throw composeFault(long.at, "target, the port in the container, is missing");
+        if (read.target === undefined) throw createComposeError(long.at, "target, the port in the container, is missing");
         return [read];
       },
     ),
   )(value).flat();
 
 const volume = struct({
-  type: word("volume", "bind", "tmpfs"),
+  type: oneOf("volume", "bind", "tmpfs"),
   source: text,
   target: text,
-  read_only: truth,
+  read_only: booleanValue,
   consistency: text,
-  bind: struct({ propagation: text, create_host_path: truth }),
-  volume: struct({ nocopy: truth }),
+  bind: struct({ propagation: text, create_host_path: booleanValue }),
+  volume: struct({ nocopy: booleanValue }),
   tmpfs: struct({ size: bytes, mode: permissions }),
 });
 
@@ -72,37 +72,37 @@ const file = struct({ source: text, target: text, uid: text, gid: text, mode: pe
 
 const attachment = struct({ aliases: list(text), ipv4_address: unused, ipv6_address: unused });
 
-/** Names of networks, or what each of them is told of the service. */
+/** Reads a list of network names, or a mapping from network names to attachment options. */
 const attachments: Reader<Readonly<Record<string, ReadBy<typeof attachment>>>> = (value) =>
   value.kind === "list" ? Object.fromEntries(value.items.map((item) => [text(item), {}])) : mapping(attachment)(value);
 
 const limit: Reader<{ readonly soft: number; readonly hard: number }> = (value) => {
-  if (value.kind === "text") return { soft: whole(value), hard: whole(value) };
-  const { soft, hard = soft } = struct({ soft: whole, hard: whole })(value);
-  if (soft === undefined || hard === undefined) throw composeFault(value.at, "must be a number, or have soft and hard");
+  if (value.kind === "text") return { soft: integer(value), hard: integer(value) };
+  const { soft, hard = soft } = struct({ soft: integer, hard: integer })(value);
+  if (soft === undefined || hard === undefined) throw createComposeError(value.at, "must be a number, or have soft and hard");
   return { soft, hard };
 };
 
 const update = struct({
-  parallelism: whole,
+  parallelism: integer,
   delay: duration,
-  failure_action: word("pause", "continue", "rollback"),
+  failure_action: oneOf("pause", "continue", "rollback"),
   monitor: duration,
   max_failure_ratio: decimal,
-  order: word("stop-first", "start-first"),
+  order: oneOf("stop-first", "start-first"),
 });
 
 const amounts = { cpus: decimal, memory: bytes } as const;
-const generic = struct({ discrete_resource_spec: struct({ kind: text, value: whole }) });
+const generic = struct({ discrete_resource_spec: struct({ kind: text, value: integer }) });
 
 const deploy = struct({
-  mode: word("replicated", "global", "replicated-job", "global-job"),
-  replicas: whole,
+  mode: oneOf("replicated", "global", "replicated-job", "global-job"),
+  replicas: integer,
   labels: pairs(),
-  endpoint_mode: word("vip", "dnsrr"),
-  placement: struct({ constraints: list(text), preferences: list(struct({ spread: text })), max_replicas_per_node: whole }),
-  resources: struct({ limits: struct({ ...amounts, pids: whole }), reservations: struct({ ...amounts, generic_resources: list(generic) }) }),
-  restart_policy: struct({ condition: word("none", "on-failure", "any"), delay: duration, max_attempts: whole, window: duration }),
+  endpoint_mode: oneOf("vip", "dnsrr"),
+  placement: struct({ constraints: list(text), preferences: list(struct({ spread: text })), max_replicas_per_node: integer }),
+  resources: struct({ limits: struct({ ...amounts, pids: integer }), reservations: struct({ ...amounts, generic_resources: list(generic) }) }),
+  restart_policy: struct({ condition: oneOf("none", "on-failure", "any"), delay: duration, max_attempts: integer, window: duration }),
   update_config: update,
   rollback_config: update,
 });
@@ -114,22 +114,22 @@ const service = struct({
   command,
   entrypoint: command,
   environment: pairs(),
-  env_file: some(shortOr<{ readonly path?: string; readonly required?: boolean }>((value) => ({ path: text(value) }), struct({ path: text, required: truth }))),
+  env_file: oneOrMany(shortOrLong<{ readonly path?: string; readonly required?: boolean }>((value) => ({ path: text(value) }), struct({ path: text, required: booleanValue }))),
   hostname: text,
   user: text,
   working_dir: text,
-  init: truth,
-  read_only: truth,
-  stdin_open: truth,
-  tty: truth,
-  tmpfs: some(text),
+  init: booleanValue,
+  read_only: booleanValue,
+  stdin_open: booleanValue,
+  tty: booleanValue,
+  tmpfs: oneOrMany(text),
   stop_signal: text,
   stop_grace_period: duration,
   labels: pairs(),
   deploy,
   extra_hosts: pairs(":"),
-  dns: some(text),
-  dns_search: some(text),
+  dns: oneOrMany(text),
+  dns_search: oneOrMany(text),
   networks: attachments,
   ports,
   cap_add: list(text),
@@ -137,13 +137,13 @@ const service = struct({
   sysctls: pairs(),
   ulimits: mapping(limit),
   logging: struct({ driver: text, options: pairs() }),
-  healthcheck: struct({ test: shellTest, interval: duration, timeout: duration, start_period: duration, retries: whole, disable: truth }),
-  volumes: list(shortOr(parsed(shortVolume), volume)),
-  secrets: list(shortOr((value) => ({ source: text(value) }), file)),
-  configs: list(shortOr((value) => ({ source: text(value) }), file)),
+  healthcheck: struct({ test: shellTest, interval: duration, timeout: duration, start_period: duration, retries: integer, disable: booleanValue }),
+  volumes: list(shortOrLong(parseWith(parseShortVolume), volume)),
+  secrets: list(shortOrLong((value) => ({ source: text(value) }), file)),
+  configs: list(shortOrLong((value) => ({ source: text(value) }), file)),
   restart: text,
   depends_on: unused,
-  // for other programs that read the same file
+  // These keys are used only by other Compose tools.
   build: unused,
   cgroup_parent: unused,
   container_name: unused,
@@ -168,30 +168,30 @@ const service = struct({
   mem_limit: LIMITS,
   mem_reservation: LIMITS,
   memswap_limit: LIMITS,
-  extends: instead("give several files with -c, or use anchors"),
-  volume_driver: instead("set the driver of a volume under volumes, at the top of the file"),
-  volumes_from: instead("name a volume under volumes, at the top of the file, and use it in both services"),
-  credential_spec: instead("it is of Windows alone"),
+  extends: unsupported("pass multiple files with -c, or use YAML anchors"),
+  volume_driver: unsupported("set the driver of a volume under volumes, at the top of the file"),
+  volumes_from: unsupported("name a volume under volumes, at the top of the file, and use it in both services"),
+  credential_spec: unsupported("it applies only to Windows"),
 });
 
-/** `external: true`, or its name in the old form. */
-const external = shortOr<{ readonly name?: string } | boolean>(truth, struct({ name: text }));
+/** Reads `external: true`, or the legacy form with a nested `name`. */
+const external = shortOrLong<{ readonly name?: string } | boolean>(booleanValue, struct({ name: text }));
 const shared = { name: text, external, labels: pairs(), driver: text, driver_opts: pairs() } as const;
 
 const network = struct({
   ...shared,
-  attachable: truth,
-  internal: truth,
-  enable_ipv6: truth,
+  attachable: booleanValue,
+  internal: booleanValue,
+  enable_ipv6: booleanValue,
   ipam: struct({ driver: text, config: list(struct({ subnet: text, gateway: text, ip_range: text })), options: pairs() }),
 });
 const fileSource = struct({ ...shared, file: text, environment: text, content: text, template_driver: text });
 
-/** A compose file of version 3. */
+/** Schema of a version 3 Compose file. */
 export const composeFile = struct({
-  version: parsed((given) => {
-    if (!/^3(\.\d+)?$/.test(given)) throw new Error(`a stack is made of compose files of version 3, not ${given}`);
-    return given;
+  version: parseWith((input) => {
+    if (!/^3(\.\d+)?$/.test(input)) throw new Error(`stacks require Compose file version 3, not ${input}`);
+    return input;
   }),
   name: text,
   services: mapping(service),
@@ -208,8 +208,8 @@ export type ComposeNetwork = ReadBy<typeof network>;
 export type ComposeFile = ReadBy<typeof fileSource>;
 export type ComposeUpdate = ReadBy<typeof update>;
 
-/** Keys of a service that are read and have no effect in a stack. */
-export const WITHOUT_EFFECT = [
+/** Service keys that are accepted but ignored in a stack. */
+export const IGNORED_SERVICE_KEYS = [
   ..."build cgroup_parent container_name devices domainname expose external_links ipc links mac_address network_mode pid".split(" "),
   ..."privileged security_opt shm_size userns_mode".split(" "),
 ] as readonly (keyof ComposeService)[];

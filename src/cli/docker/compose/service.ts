@@ -2,59 +2,62 @@ import { homedir } from "node:os";
 import { resolve } from "node:path";
 import type { JsonObject, JsonValue } from "../../../lib/util/json.ts";
 
-import { capabilities, said, taggedImage } from "../service-spec.ts";
-import type { ServiceOfStack } from "./load.ts";
-import { clusterName, isExternal, referred, stackLabels, texts } from "./names.ts";
-import { modeOf, resourcesOf, restartPolicyOf, updateConfigOf } from "./policies.ts";
+import { normalizeCapabilities, omitEmpty, withDefaultTag } from "../service-spec.ts";
+import type { StackService } from "./load.ts";
+import { getClusterResourceName, isExternal, resolveComposeReference, buildStackLabels, toStringMap } from "./names.ts";
+import { buildComposeMode, buildComposeResources, buildComposeRestartPolicy, buildComposeUpdateConfig } from "./policies.ts";
 import type { ComposePort, ComposeService, ComposeVolume } from "./schema.ts";
-import { composeFault } from "./values.ts";
+import { createComposeError } from "./values.ts";
 
-/** Ids of secrets and configs by their names in the cluster. */
+/** IDs of secrets and configs, keyed by their names in the cluster. */
 export type FileIds = Readonly<Record<"secrets" | "configs", ReadonlyMap<string, string>>>;
 
-/** The specification of a service of a stack, as docker makes it. Throws for what it refers to and is not there. */
-export function serviceOfStack(given: ServiceOfStack, ids: FileIds): JsonObject {
-  const { name, key, service } = given;
+/**
+ * Builds the spec of a stack's service, matching Docker's. Throws if the service references an
+ * undefined resource.
+ */
+export function buildStackServiceSpec(stackService: StackService, ids: FileIds): JsonObject {
+  const { name, key, service } = stackService;
   const { image = "", deploy = {} } = service;
   const { placement = {}, endpoint_mode: mode } = deploy;
-  const ports = [...(service.ports ?? [])].sort((a, b) => (a.published ?? 0) - (b.published ?? 0)).map(portOf);
+  const ports = [...(service.ports ?? [])].sort((a, b) => (a.published ?? 0) - (b.published ?? 0)).map(buildPortConfig);
   return {
     Name: `${name}_${key}`,
-    Labels: { ...stackLabels(name, deploy.labels), "com.docker.stack.image": image },
+    Labels: { ...buildStackLabels(name, deploy.labels), "com.docker.stack.image": image },
     TaskTemplate: {
-      ContainerSpec: containerOf(given, ids),
-      ...said({
-        Resources: resourcesOf(deploy.resources),
-        RestartPolicy: restartPolicyOf(given),
-        LogDriver: service.logging && said({ Name: service.logging.driver, Options: texts(service.logging.options ?? {}) }),
+      ContainerSpec: buildContainerSpec(stackService, ids),
+      ...omitEmpty({
+        Resources: buildComposeResources(deploy.resources),
+        RestartPolicy: buildComposeRestartPolicy(stackService),
+        LogDriver: service.logging && omitEmpty({ Name: service.logging.driver, Options: toStringMap(service.logging.options ?? {}) }),
       }),
-      Placement: said({
+      Placement: omitEmpty({
         Constraints: [...(placement.constraints ?? [])],
         Preferences: (placement.preferences ?? []).map(({ spread = "" }) => ({ Spread: { SpreadDescriptor: spread } })),
         MaxReplicas: placement.max_replicas_per_node,
       }),
-      Networks: networksOf(given),
+      Networks: buildNetworkAttachments(stackService),
       ForceUpdate: 0,
     },
-    Mode: modeOf(given),
-    ...said({ UpdateConfig: updateConfigOf(deploy.update_config), RollbackConfig: updateConfigOf(deploy.rollback_config) }),
-    EndpointSpec: said({ Mode: mode, Ports: ports }),
+    Mode: buildComposeMode(stackService),
+    ...omitEmpty({ UpdateConfig: buildComposeUpdateConfig(deploy.update_config), RollbackConfig: buildComposeUpdateConfig(deploy.rollback_config) }),
+    EndpointSpec: omitEmpty({ Mode: mode, Ports: ports }),
   };
 }
 
-function portOf({ target = 0, published, protocol = "tcp", mode = "ingress" }: ComposePort): JsonObject {
+function buildPortConfig({ target = 0, published, protocol = "tcp", mode = "ingress" }: ComposePort): JsonObject {
   return { Protocol: protocol, TargetPort: target, ...(published === undefined ? {} : { PublishedPort: published }), PublishMode: mode };
 }
 
-function containerOf(given: ServiceOfStack, ids: FileIds): JsonObject {
-  const { service, name, stack, key } = given;
-  if (service.image === undefined) throw composeFault(stack.placeOf("services", key), "image is missing: a stack runs images that are built already");
+function buildContainerSpec(stackService: StackService, ids: FileIds): JsonObject {
+  const { service, name, stack, key } = stackService;
+  if (service.image === undefined) throw createComposeError(stack.locate("services", key), "image is required: a stack can run only prebuilt images");
   const { healthcheck } = service;
   return {
-    Image: taggedImage(service.image),
-    Labels: stackLabels(name, service.labels),
+    Image: withDefaultTag(service.image),
+    Labels: buildStackLabels(name, service.labels),
     ...(service.init === undefined ? {} : { Init: service.init }),
-    ...said({
+    ...omitEmpty({
       Command: service.entrypoint,
       Args: service.command,
       Env: Object.entries(service.environment ?? {})
@@ -69,19 +72,19 @@ function containerOf(given: ServiceOfStack, ids: FileIds): JsonObject {
       OpenStdin: service.stdin_open,
       ReadOnly: service.read_only,
       Isolation: service.isolation,
-      Mounts: [...(service.volumes ?? []).map((volume) => mountOf(given, volume)), ...(service.tmpfs ?? []).map(temporary)],
+      Mounts: [...(service.volumes ?? []).map((volume) => buildMount(stackService, volume)), ...(service.tmpfs ?? []).map(buildTmpfsMount)],
       Hosts: Object.entries(service.extra_hosts ?? {}).map(([host, address]) => `${address ?? ""} ${host}`),
-      Secrets: filesOf(given, "secrets", ids),
-      Configs: filesOf(given, "configs", ids),
-      Sysctls: texts(service.sysctls ?? {}),
-      CapabilityAdd: capabilities(service.cap_add ?? []),
-      CapabilityDrop: capabilities(service.cap_drop ?? []),
+      Secrets: buildFileReferences(stackService, "secrets", ids),
+      Configs: buildFileReferences(stackService, "configs", ids),
+      Sysctls: toStringMap(service.sysctls ?? {}),
+      CapabilityAdd: normalizeCapabilities(service.cap_add ?? []),
+      CapabilityDrop: normalizeCapabilities(service.cap_drop ?? []),
       Ulimits: Object.entries(service.ulimits ?? {})
         .map(([limit, { soft, hard }]) => ({ Name: limit, Soft: soft, Hard: hard }))
         .sort((a, b) => (a.Name < b.Name ? -1 : 1)),
       Healthcheck:
         healthcheck &&
-        said({
+        omitEmpty({
           Test: healthcheck.disable === true ? ["NONE"] : healthcheck.test,
           Interval: healthcheck.interval,
           Timeout: healthcheck.timeout,
@@ -89,65 +92,66 @@ function containerOf(given: ServiceOfStack, ids: FileIds): JsonObject {
           Retries: healthcheck.retries,
         }),
     }),
-    // as docker writes them: the same file deployed by either changes no task
+    // Match Docker's defaults, so that redeploying the same file with either CLI does not restart
+    // tasks.
     Privileges: { CredentialSpec: null, SELinuxContext: null },
-    DNSConfig: said({ Nameservers: service.dns, Search: service.dns_search }),
+    DNSConfig: omitEmpty({ Nameservers: service.dns, Search: service.dns_search }),
   };
 }
 
-/** Keys of the networks that a service is on: `default` where it names none. */
-export function networkKeysOf({ networks = {} }: ComposeService): readonly string[] {
+/** Returns the keys of a service's networks, or `default` if it specifies none. */
+export function getNetworkKeys({ networks = {} }: ComposeService): readonly string[] {
   const keys = Object.keys(networks);
   return keys.length === 0 ? ["default"] : keys;
 }
 
-function networksOf({ stack, name, key, service }: ServiceOfStack): JsonValue {
-  const attached = networkKeysOf(service).map((network) => {
-    const about = network === "default" ? (stack.compose.networks?.["default"] ?? {}) : referred(stack, key, "networks", network);
-    const Target = clusterName(name, network, about);
-    // the engines' own networks know no names
-    const isPlain = isExternal(about) && ["host", "bridge", "none"].includes(Target);
-    return { Target, ...(isPlain ? {} : { Aliases: [...(service.networks?.[network]?.aliases ?? []), key] }) };
+function buildNetworkAttachments({ stack, name, key, service }: StackService): JsonValue {
+  const attached = getNetworkKeys(service).map((network) => {
+    const about = network === "default" ? (stack.compose.networks?.["default"] ?? {}) : resolveComposeReference(stack, key, "networks", network);
+    const Target = getClusterResourceName(name, network, about);
+    // Docker's predefined networks do not support aliases.
+    const isPredefined = isExternal(about) && ["host", "bridge", "none"].includes(Target);
+    return { Target, ...(isPredefined ? {} : { Aliases: [...(service.networks?.[network]?.aliases ?? []), key] }) };
   });
   return attached.sort((a, b) => (a.Target < b.Target ? -1 : 1));
 }
 
-function filesOf({ stack, name, key, service }: ServiceOfStack, section: "secrets" | "configs", ids: FileIds): readonly JsonObject[] {
+function buildFileReferences({ stack, name, key, service }: StackService, section: "secrets" | "configs", ids: FileIds): readonly JsonObject[] {
   const what = section === "secrets" ? "Secret" : "Config";
   const files = (service[section] ?? []).map(({ source = "", target = source, uid = "0", gid = "0", mode = 0o444 }) => {
-    const named = clusterName(name, source, referred(stack, key, section, source));
+    const named = getClusterResourceName(name, source, resolveComposeReference(stack, key, section, source));
     const id = ids[section].get(named);
-    if (id === undefined) throw composeFault(stack.placeOf(section, source), `the cluster has no ${what.toLowerCase()} ${named}`);
+    if (id === undefined) throw createComposeError(stack.locate(section, source), `the cluster has no ${what.toLowerCase()} ${named}`);
     return { named, file: { File: { Name: target, UID: uid, GID: gid, Mode: mode }, [`${what}ID`]: id, [`${what}Name`]: named } };
   });
   return files.sort((a, b) => (a.named < b.named ? -1 : 1)).map(({ file }) => file);
 }
 
-function mountOf({ stack, name, key }: ServiceOfStack, { type = "volume", source = "", target = "", ...volume }: ComposeVolume): JsonObject {
-  const common = { Type: type, Target: target, ...said({ ReadOnly: volume.read_only, Consistency: volume.consistency }) };
+function buildMount({ stack, name, key }: StackService, { type = "volume", source = "", target = "", ...volume }: ComposeVolume): JsonObject {
+  const common = { Type: type, Target: target, ...omitEmpty({ ReadOnly: volume.read_only, Consistency: volume.consistency }) };
   switch (type) {
     case "bind":
-      if (source === "") throw composeFault(stack.placeOf("services", key, "volumes"), `the bind mount at ${target} needs a source`);
+      if (source === "") throw createComposeError(stack.locate("services", key, "volumes"), `the bind mount at ${target} needs a source`);
       return {
         ...common,
-        Source: resolve(stack.folder, source.replace(/^~(?=\/|$)/, homedir())),
-        ...said({ BindOptions: said({ Propagation: volume.bind?.propagation }) }),
+        Source: resolve(stack.directory, source.replace(/^~(?=\/|$)/, homedir())),
+        ...omitEmpty({ BindOptions: omitEmpty({ Propagation: volume.bind?.propagation }) }),
       };
     case "tmpfs":
-      return { ...common, ...said({ TmpfsOptions: said({ SizeBytes: volume.tmpfs?.size, Mode: volume.tmpfs?.mode }) }) };
+      return { ...common, ...omitEmpty({ TmpfsOptions: omitEmpty({ SizeBytes: volume.tmpfs?.size, Mode: volume.tmpfs?.mode }) }) };
     case "volume": {
       const NoCopy = volume.volume?.nocopy;
-      if (source === "") return { ...common, ...said({ VolumeOptions: said({ NoCopy }) }) };
-      const about = referred(stack, key, "volumes", source);
+      if (source === "") return { ...common, ...omitEmpty({ VolumeOptions: omitEmpty({ NoCopy }) }) };
+      const about = resolveComposeReference(stack, key, "volumes", source);
       const own = isExternal(about)
         ? {}
-        : { Labels: stackLabels(name, about.labels), DriverConfig: said({ Name: about.driver, Options: texts(about.driver_opts ?? {}) }) };
-      return { ...common, Source: clusterName(name, source, about), ...said({ VolumeOptions: said({ NoCopy, ...own }) }) };
+        : { Labels: buildStackLabels(name, about.labels), DriverConfig: omitEmpty({ Name: about.driver, Options: toStringMap(about.driver_opts ?? {}) }) };
+      return { ...common, Source: getClusterResourceName(name, source, about), ...omitEmpty({ VolumeOptions: omitEmpty({ NoCopy, ...own }) }) };
     }
   }
 }
 
-/** `PATH`, or `PATH:OPTIONS` of which nodes take none. */
-function temporary(path: string): JsonObject {
+/** Builds a tmpfs mount from `PATH` or `PATH:OPTIONS`. The options are ignored. */
+function buildTmpfsMount(path: string): JsonObject {
   return { Type: "tmpfs", Target: path.split(":")[0] ?? path };
 }

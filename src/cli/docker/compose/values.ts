@@ -1,23 +1,26 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 
-/** Where a value stands, for whoever has to mend it. */
-export interface Place {
+/** Source location of a value, for error messages. */
+export interface ComposeLocation {
   readonly file: string;
-  /** From 1. */
+  /** One-based line number. */
   readonly line: number;
-  /** Keys that lead to it, such as `services.web.ports`. */
+  /** Key path of the value, such as `services.web.ports`. */
   readonly path: string;
 }
 
-/** A value of a compose file. What is written is kept as text: what it means depends on its key, not on the looks of it, as in `22:22` or `yes`. */
-export type Value = { readonly at: Place } & (
-  | { readonly kind: "map"; readonly entries: ReadonlyMap<string, Value> }
-  | { readonly kind: "list"; readonly items: readonly Value[] }
+/**
+ * A value in a Compose file. Scalars stay strings, because the key determines the type of a value
+ * such as `22:22` or `yes`.
+ */
+export type ComposeValue = { readonly at: ComposeLocation } & (
+  | { readonly kind: "map"; readonly entries: ReadonlyMap<string, ComposeValue> }
+  | { readonly kind: "list"; readonly items: readonly ComposeValue[] }
   | { readonly kind: "text"; readonly text: string }
   | { readonly kind: "empty" }
 );
 
-/** What is wrong, with file, line and key. */
-export function composeFault({ file, line, path }: Place, message: string): BadRequestError {
+/** Creates an error whose message includes the file, line and key path. */
+export function createComposeError({ file, line, path }: ComposeLocation, message: string): BadRequestError {
   return new BadRequestError(`${file}:${line}: ${path === "" ? "" : `${path}: `}${message}`);
 }

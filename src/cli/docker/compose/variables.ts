@@ -1,25 +1,26 @@
 import type { Environment } from "../../../api/client/index.ts";
 
-/** `$$`, `$NAME`, `${NAME}`, `${NAME:-default}`; anything else behind a `$` is at fault. */
+/** Matches `$$`, `$NAME`, `${NAME}` and `${NAME:-default}`. Any other use of `$` is invalid. */
 const VARIABLE = /\$(?:(\$)|([A-Za-z_]\w*)|\{([A-Za-z_]\w*)(?:(:?[-?+])([^}]*))?\}|)/g;
 
 /**
- * A text with the values of its variables. With a colon an empty variable is as good as none: `-` gives another value in its place, `?` a message to fail with, and `+` a
- * value for one that is set. Throws an `Error` that says what is wrong.
+ * Interpolates environment variables. The `-` operator supplies a default, `?` fails with a message
+ * if the variable is unset, and `+` substitutes a value if it is set. With a colon, an empty
+ * variable counts as unset. Throws an `Error` on invalid syntax or a missing required variable.
  */
-export function withVariables(text: string, env: Environment): string {
-  return text.replace(VARIABLE, (whole, dollar?: string, plain?: string, name: string = plain ?? "", rule = "", other = "") => {
+export function interpolateVariables(text: string, env: Environment): string {
+  return text.replace(VARIABLE, (whole, dollar?: string, plain?: string, name: string = plain ?? "", operator = "", operand = "") => {
     if (dollar !== undefined) return "$";
     if (name === "") throw new Error(`a variable is $NAME or \${NAME}, not ${JSON.stringify(text)}; a dollar sign is written $$`);
     const value = env[name];
-    const given = rule.startsWith(":") ? value !== undefined && value !== "" : value !== undefined;
-    switch (rule.at(-1)) {
+    const isSet = operator.startsWith(":") ? value !== undefined && value !== "" : value !== undefined;
+    switch (operator.at(-1)) {
       case "-":
-        return given ? (value ?? "") : withVariables(other, env);
+        return isSet ? (value ?? "") : interpolateVariables(operand, env);
       case "+":
-        return given ? withVariables(other, env) : "";
+        return isSet ? interpolateVariables(operand, env) : "";
       case "?":
-        if (!given) throw new Error(`the variable ${name} is needed${other === "" ? "" : `: ${other}`}`);
+        if (!isSet) throw new Error(`the variable ${name} is needed${operand === "" ? "" : `: ${operand}`}`);
         return value ?? "";
       default:
         return whole === "" ? "" : (value ?? "");

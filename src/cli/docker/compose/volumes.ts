@@ -1,5 +1,5 @@
 const PROPAGATIONS = new Set(["private", "rprivate", "shared", "rshared", "slave", "rslave"]);
-/** Of engines on other systems. */
+/** Consistency options, which apply only to Docker on other operating systems. */
 const CONSISTENCIES = new Set(["consistent", "cached", "delegated", "default"]);
 
 interface Volume {
@@ -11,8 +11,11 @@ interface Volume {
   readonly volume?: { readonly nocopy: boolean };
 }
 
-/** `TARGET`, `SOURCE:TARGET` or `SOURCE:TARGET:OPTIONS`. A source with a `.`, `/` or `~` in front is a folder of the node, any other a volume. */
-export function shortVolume(text: string): Volume {
+/**
+ * Parses `TARGET`, `SOURCE:TARGET` or `SOURCE:TARGET:OPTIONS`. A source that starts with `.`, `/`
+ * or `~` is a bind mount; any other is a named volume.
+ */
+export function parseShortVolume(text: string): Volume {
   const [first = "", second, options = "", more] = text.split(":");
   if (first === "" || second === "" || more !== undefined) throw new Error(`must be SOURCE:TARGET or SOURCE:TARGET:ro, not ${JSON.stringify(text)}`);
   if (second === undefined) return { type: "volume", target: first };

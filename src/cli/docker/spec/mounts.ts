@@ -1,15 +1,18 @@
 import type { JsonObject } from "../../../lib/util/json.ts";
-import { flagTruth } from "../../flags.ts";
-import { bytesOf, fieldsOf, splitAt } from "./values.ts";
+import { parseFlagBoolean } from "../../flags.ts";
+import { parseByteSize, parseCsvFields, splitAt } from "./values.ts";
 
-const ALONE: Readonly<Record<string, true>> = { readonly: true, ro: true, "volume-nocopy": true, "bind-nonrecursive": true };
+const VALUELESS_OPTIONS: Readonly<Record<string, true>> = { readonly: true, ro: true, "volume-nocopy": true, "bind-nonrecursive": true };
 
-/** `type=bind,source=/a,target=/b,readonly`. Throws in docker's words. */
-export function mountOf(text: string): JsonObject {
+/**
+ * Parses a mount such as `type=bind,source=/a,target=/b,readonly`. Throws Docker's error for
+ * invalid input.
+ */
+export function parseMountFlag(text: string): JsonObject {
   const options = new Map<string, string>();
   const [labels, driver]: [Record<string, string>, Record<string, string>] = [{}, {}];
-  for (const [name, given] of fieldsOf(text)) {
-    if (given === undefined && ALONE[name] !== true) throw new Error(`invalid field '${name}' must be a key=value pair`);
+  for (const [name, given] of parseCsvFields(text)) {
+    if (given === undefined && VALUELESS_OPTIONS[name] !== true) throw new Error(`invalid field '${name}' must be a key=value pair`);
     const value = given ?? "true";
     if (name === "volume-label" || name === "volume-opt") (name === "volume-opt" ? driver : labels)[splitAt(value)[0]] = splitAt(value)[1];
     else options.set(NAMES[name] ?? unknown(name, value), value);
@@ -18,21 +21,21 @@ export function mountOf(text: string): JsonObject {
   const target = options.get("target");
   if (type === "") throw new Error("type is required");
   if (target === undefined || target === "") throw new Error("target is required");
-  const truth = (name: string): boolean => flagTruth(options.get(name) ?? "false") ?? invalid(name, options.get(name) ?? "");
+  const getBoolean = (name: string): boolean => parseFlagBoolean(options.get(name) ?? "false") ?? invalid(name, options.get(name) ?? "");
   const own = {
-    bind: given({ Propagation: options.get("bind-propagation"), NonRecursive: truth("bind-nonrecursive") || undefined }),
+    bind: given({ Propagation: options.get("bind-propagation"), NonRecursive: getBoolean("bind-nonrecursive") || undefined }),
     volume: given({
-      NoCopy: truth("volume-nocopy") || undefined,
+      NoCopy: getBoolean("volume-nocopy") || undefined,
       Labels: given(labels),
       DriverConfig: given({ Name: options.get("volume-driver"), Options: given(driver) }),
     }),
-    tmpfs: given({ SizeBytes: sizeOf(options.get("tmpfs-size")), Mode: modeOf(options.get("tmpfs-mode")) }),
+    tmpfs: given({ SizeBytes: parseSize(options.get("tmpfs-size")), Mode: parseMode(options.get("tmpfs-mode")) }),
   };
   for (const kind of ["volume", "bind", "tmpfs"] as const)
     if (own[kind] !== undefined && type !== kind) throw new Error(`cannot mix '${kind}-*' options with mount type '${type}'`);
   return {
     Type: type,
-    ...given({ Source: options.get("source"), ReadOnly: truth("readonly") || undefined, Consistency: options.get("consistency")?.toLowerCase() }),
+    ...given({ Source: options.get("source"), ReadOnly: getBoolean("readonly") || undefined, Consistency: options.get("consistency")?.toLowerCase() }),
     Target: target,
     ...given({ BindOptions: own.bind, VolumeOptions: own.volume, TmpfsOptions: own.tmpfs }),
   };
@@ -64,17 +67,17 @@ function invalid(name: string, value: string): never {
   throw new Error(`invalid value for ${name}: ${value}`);
 }
 
-function sizeOf(text: string | undefined): number | undefined {
-  return text === undefined ? undefined : bytesOf(text);
+function parseSize(text: string | undefined): number | undefined {
+  return text === undefined ? undefined : parseByteSize(text);
 }
 
-function modeOf(text: string | undefined): number | undefined {
+function parseMode(text: string | undefined): number | undefined {
   if (text !== undefined && !/^[0-7]+$/.test(text)) invalid("tmpfs-mode", text);
   return text === undefined ? undefined : Number.parseInt(text, 8);
 }
 
-/** Without what is not there; `undefined` when that is all. */
-function given<T>(members: Readonly<Record<string, T | undefined>>): Record<string, T> | undefined {
-  const there = Object.entries(members).filter((entry): entry is [string, T] => entry[1] !== undefined);
-  return there.length === 0 ? undefined : Object.fromEntries(there);
+/** Omits undefined fields. Returns `undefined` if no fields remain. */
+function given<T>(fields: Readonly<Record<string, T | undefined>>): Record<string, T> | undefined {
+  const defined = Object.entries(fields).filter((entry): entry is [string, T] => entry[1] !== undefined);
+  return defined.length === 0 ? undefined : Object.fromEntries(defined);
 }

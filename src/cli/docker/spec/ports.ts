@@ -1,29 +1,32 @@
 import type { PortConfig } from "../../../model/index.ts";
-import { fieldsOf } from "./values.ts";
+import { parseCsvFields } from "./values.ts";
 
 const PROTOCOLS = ["tcp", "udp", "sctp"] as const;
 
-/** `8080:80/udp`, ranges of the same length, or `published=8080,target=80,mode=host`. Throws in docker's words. */
-export function portsOf(text: string): readonly PortConfig[] {
-  return /\w+=\w+/.test(text) ? [longPort(text)] : shortPorts(text);
+/**
+ * Parses `8080:80/udp`, port ranges of equal length, or `published=8080,target=80,mode=host`.
+ * Throws Docker's error for invalid input.
+ */
+export function parsePublishFlag(text: string): readonly PortConfig[] {
+  return /\w+=\w+/.test(text) ? [parseLongSyntax(text)] : parseShortSyntax(text);
 }
 
-function longPort(text: string): PortConfig {
+function parseLongSyntax(text: string): PortConfig {
   let port: PortConfig = { Protocol: "tcp", PublishMode: "ingress" };
-  for (const [name, value = ""] of fieldsOf(text)) {
+  for (const [name, value = ""] of parseCsvFields(text)) {
     switch (name) {
       case "protocol":
-        port = { ...port, Protocol: protocolOf(value) };
+        port = { ...port, Protocol: parseProtocol(value) };
         break;
       case "mode":
         if (value !== "ingress" && value !== "host") throw new Error(`invalid publish mode value ${value}`);
         port = { ...port, PublishMode: value };
         break;
       case "target":
-        port = { ...port, TargetPort: portNumber(value) };
+        port = { ...port, TargetPort: parsePortNumber(value) };
         break;
       case "published":
-        port = { ...port, PublishedPort: portNumber(value) };
+        port = { ...port, PublishedPort: parsePortNumber(value) };
         break;
       default:
         throw new Error(`invalid field key ${name}`);
@@ -33,39 +36,39 @@ function longPort(text: string): PortConfig {
   return port;
 }
 
-function protocolOf(text: string): "tcp" | "udp" | "sctp" {
+function parseProtocol(text: string): "tcp" | "udp" | "sctp" {
   const protocol = PROTOCOLS.find((known) => known === text.toLowerCase());
   if (protocol === undefined) throw new Error(`invalid protocol value ${text}`);
   return protocol;
 }
 
-function portNumber(text: string): number {
+function parsePortNumber(text: string): number {
   if (!/^\d+$/.test(text) || Number(text) > 65_535) throw new Error(`strconv.ParseUint: parsing "${text}": invalid syntax`);
   return Number(text);
 }
 
-function shortPorts(text: string): readonly PortConfig[] {
-  const [places = "", said = "tcp"] = text.split("/");
-  const parts = /^(.*:)?([^:]*):([^:]*)$/.exec(places);
-  const [, host, published = "", target = places] = parts ?? [];
+function parseShortSyntax(text: string): readonly PortConfig[] {
+  const [mapping = "", rawProtocol = "tcp"] = text.split("/");
+  const parts = /^(.*:)?([^:]*):([^:]*)$/.exec(mapping);
+  const [, host, published = "", target = mapping] = parts ?? [];
   if (host !== undefined) throw new Error("hostip is not supported");
-  const protocol = PROTOCOLS.find((known) => known === said.toLowerCase());
-  if (protocol === undefined) throw new Error(`Invalid proto: ${said}`);
+  const protocol = PROTOCOLS.find((known) => known === rawProtocol.toLowerCase());
+  if (protocol === undefined) throw new Error(`Invalid proto: ${rawProtocol}`);
   if (target === "") throw new Error(`No port specified: ${text}<empty>`);
-  const inside = rangeOf(target, "containerPort");
-  const outside = published === "" ? undefined : rangeOf(published, "hostPort");
-  if (outside !== undefined && outside.length !== inside.length) {
-    // One port inside may take any port of a range outside.
-    if (inside.length !== 1) throw new Error(`Invalid ranges specified for container and host Ports: ${target} and ${published}`);
-    return outside.map((port) => ({ Protocol: protocol, TargetPort: inside[0] ?? 0, PublishedPort: port, PublishMode: "ingress" }));
+  const containerPorts = parsePortRange(target, "containerPort");
+  const hostPorts = published === "" ? undefined : parsePortRange(published, "hostPort");
+  if (hostPorts !== undefined && hostPorts.length !== containerPorts.length) {
+    // A single container port may be published on a range of host ports.
+    if (containerPorts.length !== 1) throw new Error(`Invalid ranges specified for container and host Ports: ${target} and ${published}`);
+    return hostPorts.map((port) => ({ Protocol: protocol, TargetPort: containerPorts[0] ?? 0, PublishedPort: port, PublishMode: "ingress" }));
   }
-  return inside.map((port, at) => {
-    const open = outside?.[at];
-    return { Protocol: protocol, TargetPort: port, ...(open === undefined ? {} : { PublishedPort: open }), PublishMode: "ingress" };
+  return containerPorts.map((port, at) => {
+    const hostPort = hostPorts?.[at];
+    return { Protocol: protocol, TargetPort: port, ...(hostPort === undefined ? {} : { PublishedPort: hostPort }), PublishMode: "ingress" };
   });
 }
 
-function rangeOf(text: string, what: string): readonly number[] {
+function parsePortRange(text: string, what: string): readonly number[] {
   const [, first = "", last = first] = /^(\d+)(?:-(\d+))?$/.exec(text) ?? [];
   const [from, to] = [Number(first), Number(last)];
   if (first === "" || from > 65_535 || to > 65_535 || to < from) throw new Error(`Invalid ${what}: ${text}`);

@@ -1,10 +1,10 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import type { JsonObject } from "../../../lib/util/json.ts";
 import type { EngineApi } from "../engine-api.ts";
-import { textIn } from "../json.ts";
-import { countOf, fieldsOf, splitAt } from "./values.ts";
+import { getStringAt } from "../json.ts";
+import { parseCount, parseCsvFields, splitAt } from "./values.ts";
 
-/** A secret or config as a service gets it. */
+/** A service's reference to a secret or config. */
 export interface FileReference {
   readonly source: string;
   readonly target: string;
@@ -13,39 +13,42 @@ export interface FileReference {
   readonly mode: number;
 }
 
-/** `name`, or `source=name,target=file,uid=0,gid=0,mode=0400`. Throws in docker's words. */
+/**
+ * Parses `name` or `source=name,target=file,uid=0,gid=0,mode=0400`. Throws Docker's error for
+ * invalid input.
+ */
 export function parseFileReference(text: string): FileReference {
-  const fields = fieldsOf(text);
+  const fields = parseCsvFields(text);
   const [first] = fields;
-  // A name alone keeps its capitals.
+  // Use the original text for a bare name, to preserve its case.
   if (fields.length === 1 && first?.[1] === undefined) return { source: text, target: text, uid: "0", gid: "0", mode: 0o444 };
-  let wish: FileReference = { source: "", target: "", uid: "0", gid: "0", mode: 0o444 };
+  let reference: FileReference = { source: "", target: "", uid: "0", gid: "0", mode: 0o444 };
   for (const [name, value] of fields) {
     if (value === undefined) throw new Error(`invalid field '${name}' must be a key=value pair`);
-    if (name === "source" || name === "src") wish = { ...wish, source: value };
-    else if (name === "target") wish = { ...wish, target: value };
-    else if (name === "uid" || name === "gid") wish = { ...wish, [name]: value };
+    if (name === "source" || name === "src") reference = { ...reference, source: value };
+    else if (name === "target") reference = { ...reference, target: value };
+    else if (name === "uid" || name === "gid") reference = { ...reference, [name]: value };
     else if (name === "mode") {
       if (!/^[0-7]+$/.test(value)) throw new Error(`invalid mode specified: strconv.ParseUint: parsing "${value}": invalid syntax`);
-      wish = { ...wish, mode: Number.parseInt(value, 8) };
+      reference = { ...reference, mode: Number.parseInt(value, 8) };
     } else throw new Error(`invalid field in ${name} request: ${name}`);
   }
-  if (wish.source === "") throw new Error("source is required");
-  return wish.target === "" ? { ...wish, target: wish.source } : wish;
+  if (reference.source === "") throw new Error("source is required");
+  return reference.target === "" ? { ...reference, target: reference.source } : reference;
 }
 
-/** Finds secrets or configs by their names. Throws for one that is not there. */
-export async function fileReferences(api: EngineApi, kind: "secret" | "config", wishes: readonly FileReference[]): Promise<readonly JsonObject[]> {
-  if (wishes.length === 0) return [];
+/** Resolves secret or config names to references with IDs. Throws if one does not exist. */
+export async function resolveFileReferences(api: EngineApi, kind: "secret" | "config", requested: readonly FileReference[]): Promise<readonly JsonObject[]> {
+  if (requested.length === 0) return [];
   const targets = new Set<string>();
-  for (const { target, source } of wishes) {
+  for (const { target, source } of requested) {
     if (targets.has(target)) throw new BadRequestError(`duplicate ${kind} target for ${source} not allowed`);
     targets.add(target);
   }
-  const found = await api.list(`/${kind}s`, { filters: { name: wishes.map(({ source }) => source) } });
-  const ids = new Map(found.map((row) => [textIn(row, "Spec.Name"), textIn(row, "ID")]));
+  const found = await api.list(`/${kind}s`, { filters: { name: requested.map(({ source }) => source) } });
+  const ids = new Map(found.map((row) => [getStringAt(row, "Spec.Name"), getStringAt(row, "ID")]));
   const [id, name] = kind === "secret" ? ["SecretID", "SecretName"] : ["ConfigID", "ConfigName"];
-  return wishes.map(({ source, target, uid, gid, mode }) => {
+  return requested.map(({ source, target, uid, gid, mode }) => {
     const known = ids.get(source);
     if (known === undefined) throw new BadRequestError(`${kind} not found: ${source}`);
     return { File: { Name: target, UID: uid, GID: gid, Mode: mode }, [id]: known, [name]: source };
@@ -58,13 +61,13 @@ export interface NetworkAttachment {
   readonly options: Readonly<Record<string, string>>;
 }
 
-/** `name`, or `name=backend,alias=db,driver-opt=a=b`. */
-export function networkWishOf(text: string): NetworkAttachment {
+/** Parses `name` or `name=backend,alias=db,driver-opt=a=b`. */
+export function parseNetworkFlag(text: string): NetworkAttachment {
   if (!/\w+=\w+/.test(text)) return { target: text, aliases: [], options: {} };
   let target = "";
   const aliases: string[] = [];
   const options: Record<string, string> = {};
-  for (const [name, value] of fieldsOf(text)) {
+  for (const [name, value] of parseCsvFields(text)) {
     if (value === undefined) throw new Error(`invalid field ${name}`);
     if (name === "name") target = value;
     else if (name === "alias") aliases.push(value);
@@ -77,11 +80,11 @@ export function networkWishOf(text: string): NetworkAttachment {
   return { target, aliases, options };
 }
 
-/** The attachments of a task, with the ids of their networks. */
-export async function networkAttachments(api: EngineApi, wishes: readonly NetworkAttachment[]): Promise<readonly JsonObject[]> {
+/** Resolves network names to a task's network attachments. */
+export async function resolveNetworkAttachments(api: EngineApi, requested: readonly NetworkAttachment[]): Promise<readonly JsonObject[]> {
   const attachments = await Promise.all(
-    wishes.map(async ({ target, aliases, options }) => ({
-      Target: textIn(await api.object(`/networks/${encodeURIComponent(target)}`, { query: { scope: "swarm" } }), "Id"),
+    requested.map(async ({ target, aliases, options }) => ({
+      Target: getStringAt(await api.object(`/networks/${encodeURIComponent(target)}`, { query: { scope: "swarm" } }), "Id"),
       ...(aliases.length === 0 ? {} : { Aliases: [...aliases] }),
       ...(Object.keys(options).length === 0 ? {} : { DriverOpts: { ...options } }),
     })),
@@ -89,12 +92,12 @@ export async function networkAttachments(api: EngineApi, wishes: readonly Networ
   return attachments.sort((a, b) => (a.Target < b.Target ? -1 : 1));
 }
 
-/** `KIND=AMOUNT`, several with commas between. Throws in docker's words. */
-export function genericResourcesOf(text: string): readonly JsonObject[] {
+/** Parses a comma-separated list of `KIND=AMOUNT`. Throws Docker's error for invalid input. */
+export function parseGenericResourceFlag(text: string): readonly JsonObject[] {
   return text.split(",").map((each) => {
     const [kind, value] = splitAt(each.trim());
     if (!/^\d+$/.test(value))
       throw new BadRequestError(`invalid generic-resource request \`${each.trim()}\`, Named Generic Resources is not supported for service create or update`);
-    return { DiscreteResourceSpec: { Kind: kind, Value: countOf(value) } };
+    return { DiscreteResourceSpec: { Kind: kind, Value: parseCount(value) } };
   });
 }

@@ -49,7 +49,7 @@ export class Queries {
     return due;
   }
 
-  ask(request: OutgoingQuery, nowMs: number): void {
+  start(request: OutgoingQuery, nowMs: number): void {
     const { options, queue } = this.#context;
     const { id, name, payload, filters, relayFactor } = request;
     const query: Query = {

@@ -262,12 +262,12 @@ function findVersionConflict(all: readonly Versioned[]): { name: string; reason:
       lowest = Math.max(lowest, versions?.[at] ?? 0);
       highest = Math.min(highest, versions?.[at + 1] ?? 0);
     }
-    const stranger = all.find(({ versions }) => (versions?.[at + 2] ?? 0) < lowest || (versions?.[at + 2] ?? 0) > highest);
-    if (stranger !== undefined) {
+    const incompatible = all.find(({ versions }) => (versions?.[at + 2] ?? 0) < lowest || (versions?.[at + 2] ?? 0) > highest);
+    if (incompatible !== undefined) {
       const what = at === 0 ? "memberlist" : "Serf";
       return {
-        name: stranger.name,
-        reason: `${what} version ${stranger.versions?.[at + 2] ?? 0} is outside the range supported by all members, ${lowest} to ${highest}`,
+        name: incompatible.name,
+        reason: `${what} version ${incompatible.versions?.[at + 2] ?? 0} is outside the range supported by all members, ${lowest} to ${highest}`,
       };
     }
   }

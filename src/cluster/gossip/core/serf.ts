@@ -131,7 +131,7 @@ export class SerfCore {
       case "fire":
         return this.#fire(event);
       case "ask":
-        return this.#queries.ask(event.query, this.#nowMs);
+        return this.#queries.start(event.query, this.#nowMs);
       case "answer":
         return this.#queries.respond(event.query, event.payload);
       default:

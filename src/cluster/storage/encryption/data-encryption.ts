@@ -1,8 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import type { Files, Logger, Platform } from "../../../lib/platform/index.ts";
-import { passBugs } from "../../../lib/util/assert.ts";
-import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
+import { crashOnBug } from "../../../lib/util/assert.ts";
+import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
 import { DeferredChanges } from "../deferred-changes.ts";
 import { FormatFile } from "../format.ts";
 import { DataKeys } from "./data-keys.ts";
@@ -231,8 +231,8 @@ export class DataEncryption {
         // Earlier versions left some kinds of files unencrypted.
         else if (isFirst && this.#stored !== undefined) await this.#encryptedFiles.reencrypt(signal);
       } catch (error) {
-        passBugs(error);
-        if (!signal.aborted) this.#logger.warn("Failed to re-encrypt the data directory; will retry at the next start", { error: messageOf(error) });
+        crashOnBug(error);
+        if (!signal.aborted) this.#logger.warn("Failed to re-encrypt the data directory; will retry at the next start", { error: getErrorMessage(error) });
       }
       if (!signal.aborted) await change;
     }

@@ -1,6 +1,6 @@
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
+import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
 
 // All names are relative to the data directory and use forward slashes.
 
@@ -57,7 +57,7 @@ export async function listEncryptable(dataDir: string, parent = ""): Promise<rea
   const entries = await readdir(path, { withFileTypes: true }).catch((error: NodeJS.ErrnoException) => {
     // A foreign directory such as lost+found may be unreadable.
     if (error.code === "ENOENT" || (parent !== "" && !isAgentFile(parent))) return [];
-    throw new KvorumError("disk", `Cannot list "${path}": ${messageOf(error)}`, { cause: error });
+    throw new KvorumError("disk", `Cannot list "${path}": ${getErrorMessage(error)}`, { cause: error });
   });
   const names: string[] = [];
   for (const entry of entries) {

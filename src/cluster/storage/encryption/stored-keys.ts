@@ -1,7 +1,7 @@
 import { createCipheriv, createDecipheriv, randomBytes } from "node:crypto";
 import { join } from "node:path";
 import type { Files } from "../../../lib/platform/index.ts";
-import { messageOf } from "../../../lib/util/errors.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { CorruptError } from "../errors.ts";
 import type { MasterKey } from "./master-key.ts";
 
@@ -40,7 +40,7 @@ export async function readStoredKeys(files: Files, dataDir: string): Promise<Sto
   try {
     return decode(JSON.parse(content.toString("utf8")));
   } catch (error) {
-    throw new CorruptError(path, messageOf(error), { cause: error });
+    throw new CorruptError(path, getErrorMessage(error), { cause: error });
   }
 }
 

@@ -1,6 +1,6 @@
 import { join } from "node:path";
 import type { Files } from "../../../lib/platform/index.ts";
-import { messageOf } from "../../../lib/util/errors.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { CorruptError } from "../errors.ts";
 import { recordStartsAfter, scanLogFile } from "./log-file.ts";
 import { type Manifest, readManifest } from "./manifest.ts";
@@ -81,7 +81,7 @@ async function inspectManifest(files: Files, path: string): Promise<Manifest & {
   try {
     return { ...readManifest(scan.records), isWhole: scan.brokenAt === undefined };
   } catch (error) {
-    throw new CorruptError(path, messageOf(error), { cause: error });
+    throw new CorruptError(path, getErrorMessage(error), { cause: error });
   }
 }
 

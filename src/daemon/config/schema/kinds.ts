@@ -1,54 +1,56 @@
 /**
- * What a key of the configuration may hold. Consul's own types, told apart because its error texts name them.
- *
- * - `opaque`: any tree, kept as written
- * - `object`: known keys only; a thunk, since a service may hold a service
- * - `map`: any keys, values all of one kind
+ * The type of a configuration value. The types mirror Consul's because its error messages name
+ * them. \n`opaque` is any value, kept as written. `object` allows only known keys, which are
+ * supplied lazily because a service can contain a service. `map` allows any keys, with values of a
+ * single type.
  */
-export type Kind =
+export type SettingKind =
   | { readonly kind: "string" | "bool" | "int" | "uint" | "uint32" | "uint64" | "float" | "opaque" }
-  | { readonly kind: "list"; readonly of: Kind }
-  | { readonly kind: "map"; readonly of: Kind }
-  | { readonly kind: "object"; readonly keys: () => Keys };
+  | { readonly kind: "list"; readonly of: SettingKind }
+  | { readonly kind: "map"; readonly of: SettingKind }
+  | { readonly kind: "object"; readonly keys: () => KeySchema };
 
-/** Known keys of one object. `aliases`: another spelling → key. */
-export interface Keys {
-  readonly kinds: ReadonlyMap<string, Kind>;
+/** The known keys of an object. `aliases` maps alternative spellings to canonical keys. */
+export interface KeySchema {
+  readonly kinds: ReadonlyMap<string, SettingKind>;
   readonly aliases: ReadonlyMap<string, string>;
 }
 
-export const STRING: Kind = { kind: "string" };
-export const BOOL: Kind = { kind: "bool" };
-export const INT: Kind = { kind: "int" };
-export const UINT: Kind = { kind: "uint" };
-export const UINT32: Kind = { kind: "uint32" };
-export const UINT64: Kind = { kind: "uint64" };
-export const FLOAT: Kind = { kind: "float" };
-export const OPAQUE: Kind = { kind: "opaque" };
-export const STRINGS: Kind = { kind: "list", of: STRING };
-export const STRING_MAP: Kind = { kind: "map", of: STRING };
-export const OPAQUE_MAP: Kind = { kind: "map", of: OPAQUE };
+export const STRING: SettingKind = { kind: "string" };
+export const BOOL: SettingKind = { kind: "bool" };
+export const INT: SettingKind = { kind: "int" };
+export const UINT: SettingKind = { kind: "uint" };
+export const UINT32: SettingKind = { kind: "uint32" };
+export const UINT64: SettingKind = { kind: "uint64" };
+export const FLOAT: SettingKind = { kind: "float" };
+export const OPAQUE: SettingKind = { kind: "opaque" };
+export const STRINGS: SettingKind = { kind: "list", of: STRING };
+export const STRING_MAP: SettingKind = { kind: "map", of: STRING };
+export const OPAQUE_MAP: SettingKind = { kind: "map", of: OPAQUE };
 
-export function listOf(of: Kind): Kind {
+export function listOf(of: SettingKind): SettingKind {
   return { kind: "list", of };
 }
 
-export function mapOf(of: Kind): Kind {
+export function mapOf(of: SettingKind): SettingKind {
   return { kind: "map", of };
 }
 
-export function object(keys: () => Keys): Kind {
+export function object(keys: () => KeySchema): SettingKind {
   return { kind: "object", keys };
 }
 
-/** Builds the keys of an object: names that share a kind stand in one text, blanks between; the rest one by one. */
+/**
+ * Builds an object's key set. `plain` lists space-separated key names by type, and `others` defines
+ * keys individually.
+ */
 export function keys(
   plain: { readonly [K in "string" | "bool" | "int" | "uint" | "uint32" | "uint64" | "float" | "strings" | "stringMap"]?: string },
-  others: Readonly<Record<string, Kind>> = {},
+  others: Readonly<Record<string, SettingKind>> = {},
   aliases: Readonly<Record<string, string>> = {},
-): Keys {
-  const kinds = new Map<string, Kind>();
-  const table: Readonly<Record<string, Kind>> = {
+): KeySchema {
+  const kinds = new Map<string, SettingKind>();
+  const table: Readonly<Record<string, SettingKind>> = {
     string: STRING,
     bool: BOOL,
     int: INT,

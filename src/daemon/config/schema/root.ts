@@ -1,32 +1,32 @@
 import { SETTINGS } from "../table/index.ts";
-import { type Keys, type Kind, object } from "./kinds.ts";
+import { type KeySchema, type SettingKind, object } from "./kinds.ts";
 
-interface Section extends Map<string, Kind | Section> {}
+interface Section extends Map<string, SettingKind | Section> {}
 
 /** Every key that a configuration file may have. */
-export const ROOT: Keys = keysIn(sections());
+export const ROOT: KeySchema = buildKeySchema(buildSections());
 
-function sections(): Section {
+function buildSections(): Section {
   const root: Section = new Map();
   for (const { key, kind } of SETTINGS) {
     const path = key.split(".");
     const name = path.pop() ?? "";
     let section = root;
     for (const part of path) {
-      const inner = section.get(part) ?? new Map<string, Kind | Section>();
+      const inner = section.get(part) ?? new Map<string, SettingKind | Section>();
       section.set(part, inner);
-      section = inner as Section; // a key is never a section as well
+      section = inner as Section; // A key is never also a section.
     }
     section.set(name, kind);
   }
   return root;
 }
 
-function keysIn(section: Section): Keys {
+function buildKeySchema(section: Section): KeySchema {
   const kinds = new Map(
-    [...section].map(([name, kind]): [string, Kind] => {
+    [...section].map(([name, kind]): [string, SettingKind] => {
       if (!(kind instanceof Map)) return [name, kind];
-      const inner = keysIn(kind);
+      const inner = buildKeySchema(kind);
       return [name, object(() => inner)];
     }),
   );

@@ -1,7 +1,7 @@
-import { type Keys, type Kind, keys, listOf, mapOf, OPAQUE_MAP, object, STRINGS } from "./kinds.ts";
+import { type KeySchema, type SettingKind, keys, listOf, mapOf, OPAQUE_MAP, object, STRINGS } from "./kinds.ts";
 
-/** A check definition. Consul configuration docs, checks; the aliases are those of older releases. */
-export const CHECK: Keys = keys(
+/** Schema of a Consul check definition. The aliases come from older Consul releases. */
+export const CHECK: KeySchema = keys(
   {
     string: `id name notes service_id token status http method body tcp interval docker_container_id shell grpc
       alias_node alias_service timeout ttl deregister_critical_service_after`,
@@ -19,26 +19,26 @@ export const CHECK: Keys = keys(
   },
 );
 
-const check: Kind = object(() => CHECK);
-const service: Kind = object(() => SERVICE);
-const meshGateway: Kind = object(() => keys({ string: "mode" }));
-const exposePath: Kind = object(() => keys({ string: "path protocol", int: "listener_port local_path_port" }));
-const expose: Kind = object(() => keys({ bool: "checks", int: "port" }, { paths: listOf(exposePath) }));
-const upstream: Kind = object(() =>
+const check: SettingKind = object(() => CHECK);
+const service: SettingKind = object(() => SERVICE);
+const meshGateway: SettingKind = object(() => keys({ string: "mode" }));
+const exposePath: SettingKind = object(() => keys({ string: "path protocol", int: "listener_port local_path_port" }));
+const expose: SettingKind = object(() => keys({ bool: "checks", int: "port" }, { paths: listOf(exposePath) }));
+const upstream: SettingKind = object(() =>
   keys(
     { string: "destination_type destination_namespace destination_name datacenter local_bind_address", int: "local_bind_port" },
     { config: OPAQUE_MAP, mesh_gateway: meshGateway },
   ),
 );
-const proxy: Kind = object(() =>
+const proxy: SettingKind = object(() =>
   keys(
     { string: "destination_service_name destination_service_id local_service_address", int: "local_service_port" },
     { config: OPAQUE_MAP, upstreams: listOf(upstream), mesh_gateway: meshGateway, expose },
   ),
 );
 
-/** A service definition. Consul configuration docs, services. */
-export const SERVICE: Keys = keys(
+/** Schema of a Consul service definition. */
+export const SERVICE: KeySchema = keys(
   { string: "kind id name address token", int: "port", bool: "enable_tag_override", strings: "tags", stringMap: "meta" },
   {
     check,

@@ -1,63 +1,71 @@
-import { ipOfNumber } from "../../../lib/util/ip.ts";
+import { formatIpNumber } from "../../../lib/util/ip.ts";
 import type { NetInterface } from "../interfaces.ts";
 import { ipBits } from "../ip.ts";
 
-/** A fault in a template: what is wrong, without the template itself. */
-export class TemplateFault extends Error {
-  override readonly name = "TemplateFault";
+/** An error in an address template. The message does not include the template. */
+export class AddressTemplateError extends Error {
+  override readonly name = "AddressTemplateError";
 }
 
-interface Span {
+interface AddressRange {
   readonly width: number;
   readonly bits: bigint;
-  /** Ones where the network is. */
+  /** The network mask. */
   readonly mask: bigint;
   readonly network: bigint;
   readonly last: bigint;
 }
 
-function spanOf({ address, family, prefixLength }: NetInterface): Span {
+function getRange({ address, family, prefixLength }: NetInterface): AddressRange {
   const width = family === 4 ? 32 : 128;
   const all = (1n << BigInt(width)) - 1n;
-  const mask = maskOf(prefixLength, width);
+  const mask = buildMask(prefixLength, width);
   const bits = ipBits(address) ?? 0n;
   return { width, bits, mask, network: bits & mask, last: bits | (all & ~mask) };
 }
 
-function maskOf(length: number, width: number): bigint {
+function buildMask(length: number, width: number): bigint {
   const rest = BigInt(width - length);
   return (((1n << BigInt(width)) - 1n) >> rest) << rest;
 }
 
-/** The address with its network, as `10.0.0.5/24`; alone where it is a network of its own. */
-export function textOf({ address, family, prefixLength }: NetInterface): string {
+/**
+ * Formats an address in CIDR notation, such as `10.0.0.5/24`. Omits the prefix length for a
+ * single-host network.
+ */
+export function formatInterfaceAddress({ address, family, prefixLength }: NetInterface): string {
   return prefixLength === (family === 4 ? 32 : 128) ? address : `${address}/${prefixLength}`;
 }
 
-/** Addresses in the network, itself and the broadcast included. */
-export function sizeOf(one: NetInterface): bigint {
-  return 1n << BigInt((one.family === 4 ? 32 : 128) - one.prefixLength);
+/**
+ * Returns the number of addresses in the network, including the network and broadcast addresses.
+ */
+export function getNetworkSize(entry: NetInterface): bigint {
+  return 1n << BigInt((entry.family === 4 ? 32 : 128) - entry.prefixLength);
 }
 
-/** One attribute of an address, in go-sockaddr's names. Throws `TemplateFault` for a name that this address has not. */
-export function attribute(one: NetInterface, name: string): string {
-  const { width, bits, mask, network, last } = spanOf(one);
-  const text = (of: bigint): string => ipOfNumber(of, one.family);
-  const hosts = one.family === 4 && one.prefixLength < 31 ? 1n : 0n;
+/**
+ * Returns an address attribute by its go-sockaddr name. Throws `AddressTemplateError` if the
+ * address has no such attribute.
+ */
+export function getAddressAttribute(entry: NetInterface, name: string): string {
+  const { width, bits, mask, network, last } = getRange(entry);
+  const text = (of: bigint): string => formatIpNumber(of, entry.family);
+  const hosts = entry.family === 4 && entry.prefixLength < 31 ? 1n : 0n;
   switch (name) {
     case "name":
-      return one.name;
+      return entry.name;
     case "address":
     case "host":
-      return one.address;
+      return entry.address;
     case "network":
       return text(network);
     case "netmask":
       return text(mask);
     case "mask_bits":
-      return String(one.prefixLength);
+      return String(entry.prefixLength);
     case "size":
-      return String(sizeOf(one));
+      return String(getNetworkSize(entry));
     case "first_usable":
       return text(network + hosts);
     case "last_usable":
@@ -71,64 +79,67 @@ export function attribute(one: NetInterface, name: string): string {
     case "port":
       return "0";
     case "string":
-      return textOf(one);
+      return formatInterfaceAddress(entry);
     case "type":
-      return `IPv${one.family}`;
+      return `IPv${entry.family}`;
     case "flags":
-      return flagNames(one).join("|");
+      return flagNames(entry).join("|");
     default:
-      return ofFamily(one, name, { bits, last });
+      return getFamilyAttribute(entry, name, { bits, last });
   }
 }
 
-function ofFamily({ family }: NetInterface, name: string, { bits, last }: Pick<Span, "bits" | "last">): string {
-  if (family === 4 && name === "broadcast") return ipOfNumber(last, 4);
+function getFamilyAttribute({ family }: NetInterface, name: string, { bits, last }: Pick<AddressRange, "bits" | "last">): string {
+  if (family === 4 && name === "broadcast") return formatIpNumber(last, 4);
   if (name === (family === 4 ? "uint32" : "uint128")) return String(bits);
-  throw new TemplateFault(`unsupported attribute name ${JSON.stringify(name)}`);
+  throw new AddressTemplateError(`unsupported attribute name ${JSON.stringify(name)}`);
 }
 
 function octets(bits: bigint, width: number): readonly number[] {
   return Array.from({ length: width / 8 }, (_, at) => Number((bits >> BigInt(width - 8 * (at + 1))) & 255n));
 }
 
-function flagNames(one: NetInterface): readonly string[] {
-  const { up, broadcast, pointToPoint, multicast } = flagsOf(one);
+function flagNames(entry: NetInterface): readonly string[] {
+  const { up, broadcast, pointToPoint, multicast } = getInterfaceFlags(entry);
   const set: readonly (readonly [string, boolean])[] = [
     ["up", up],
     ["broadcast", broadcast],
-    ["loopback", one.loopback],
+    ["loopback", entry.loopback],
     ["pointtopoint", pointToPoint],
     ["multicast", multicast],
   ];
   return set.flatMap(([name, is]) => (is ? [name] : []));
 }
 
-export function flagsOf({ flags, loopback }: NetInterface): NonNullable<NetInterface["flags"]> {
+export function getInterfaceFlags({ flags, loopback }: NetInterface): NonNullable<NetInterface["flags"]> {
   return flags ?? { up: true, broadcast: !loopback, pointToPoint: false, multicast: !loopback };
 }
 
-/** The address moved: `address` by so many, `network` to the so-manieth of its network (from the end when negative), `mask` to a network's own. */
-export function moved(one: NetInterface, operation: string, value: string): NetInterface {
-  const { width, bits, mask, network } = spanOf(one);
+/**
+ * Implements go-sockaddr's `math`. `address` adds an offset to the address, `network` selects the
+ * nth address of the network (from the end if negative), and `mask` applies a prefix length.
+ */
+export function applyAddressMath(entry: NetInterface, operation: string, value: string): NetInterface {
+  const { width, bits, mask, network } = getRange(entry);
   const all = (1n << BigInt(width)) - 1n;
-  const at = (of: bigint, prefixLength = one.prefixLength): NetInterface => ({ ...one, address: ipOfNumber(of & all, one.family), prefixLength });
+  const at = (of: bigint, prefixLength = entry.prefixLength): NetInterface => ({ ...entry, address: formatIpNumber(of & all, entry.family), prefixLength });
   switch (operation.toLowerCase()) {
     case "address":
-      return at(bits + signed(value, operation));
+      return at(bits + parseOffset(value, operation));
     case "network":
-      return at(network + (signed(value, operation) & all & ~mask));
+      return at(network + (parseOffset(value, operation) & all & ~mask));
     case "mask": {
       const length = /^\d{1,3}$/.test(value) ? Number(value) : Number.NaN;
-      if (!(length <= width)) throw new TemplateFault(`parameter for operation "mask" must be between 0 and ${width}, not ${JSON.stringify(value)}`);
-      return at(bits & maskOf(length, width), Math.min(length, one.prefixLength));
+      if (!(length <= width)) throw new AddressTemplateError(`parameter for operation "mask" must be between 0 and ${width}, not ${JSON.stringify(value)}`);
+      return at(bits & buildMask(length, width), Math.min(length, entry.prefixLength));
     }
     default:
-      throw new TemplateFault(`unsupported math operation: ${JSON.stringify(operation)}`);
+      throw new AddressTemplateError(`unsupported math operation: ${JSON.stringify(operation)}`);
   }
 }
 
-function signed(value: string, operation: string): bigint {
-  if (!/^\s*[+-]/.test(value)) throw new TemplateFault(`sign (+/-) is required for operation ${JSON.stringify(operation)}`);
-  if (!/^[+-]\d{1,19}$/.test(value)) throw new TemplateFault(`unable to convert ${JSON.stringify(value)} to int for operation ${JSON.stringify(operation)}`);
+function parseOffset(value: string, operation: string): bigint {
+  if (!/^\s*[+-]/.test(value)) throw new AddressTemplateError(`sign (+/-) is required for operation ${JSON.stringify(operation)}`);
+  if (!/^[+-]\d{1,19}$/.test(value)) throw new AddressTemplateError(`unable to convert ${JSON.stringify(value)} to int for operation ${JSON.stringify(operation)}`);
   return BigInt(value);
 }

@@ -1,41 +1,51 @@
 import { parseCidr } from "../../../lib/util/subnet.ts";
 import type { NetInterface } from "../interfaces.ts";
 import { inNetwork, ipBits } from "../ip.ts";
-import { attribute, flagsOf, sizeOf, TemplateFault, textOf } from "./address.ts";
+import { getAddressAttribute, getInterfaceFlags, getNetworkSize, AddressTemplateError, formatInterfaceAddress } from "./address.ts";
 import { inRfc, isForwardable, isSpecial } from "./networks.ts";
 
 export type Addresses = readonly NetInterface[];
-type Test = (one: NetInterface) => boolean;
+type Predicate = (entry: NetInterface) => boolean;
 
-/** Those on the interface of the default route; all but the loopback's where none is known. */
-export function onDefaultRoute(all: Addresses): Addresses {
-  const routed = all.filter((one) => one.defaultRoute);
-  return routed.length > 0 ? routed : all.filter((one) => !one.loopback);
-}
-
-/** Addresses that others can reach, of interfaces that are up: those of the default route first, IPv4 first, large networks first. */
-export function reachable(all: Addresses, which: "private" | "public"): Addresses {
-  const usable = all.filter((one) => isForwardable(one.address) && flagsOf(one).up);
-  return sorted(usable, "default,type,size").filter((one) => isSpecial(one.address) === (which === "private"));
+/**
+ * Returns the addresses of the interface with the default route or, if it is unknown, all
+ * non-loopback addresses.
+ */
+export function getDefaultRouteAddresses(all: Addresses): Addresses {
+  const routed = all.filter((entry) => entry.defaultRoute);
+  return routed.length > 0 ? routed : all.filter((entry) => !entry.loopback);
 }
 
 /**
- * The addresses of the interface of this name, or else of those whose names match it as a pattern, as `GetInterfaceIP` orders them. To
- * go-sockaddr it is a pattern always, and `eth0` may then be the address of `veth0`.
+ * Returns the forwardable addresses of interfaces that are up, sorted by default route, then IPv4
+ * first, then largest network first.
  */
-export function ofInterface(all: Addresses, name: string): Addresses {
-  const exact = all.filter((one) => one.name === name);
-  const meant = exact.length > 0 ? exact : all.filter(chooser("name", name));
-  return sorted(meant, "type,size");
+export function getReachableAddresses(all: Addresses, which: "private" | "public"): Addresses {
+  const usable = all.filter((entry) => isForwardable(entry.address) && getInterfaceFlags(entry).up);
+  return sortAddresses(usable, "default,type,size").filter((entry) => isSpecial(entry.address) === (which === "private"));
 }
 
-/** What `include` takes. Throws `TemplateFault` for a selector or a parameter that is none. */
-export function chooser(by: string, text: string): Test {
+/**
+ * Returns the addresses of the named interface, in `GetInterfaceIP` order. The name is treated as a
+ * pattern only if there is no exact match. go-sockaddr always treats it as a pattern, so that
+ * `eth0` can match `veth0`.
+ */
+export function getInterfaceAddresses(all: Addresses, name: string): Addresses {
+  const exact = all.filter((entry) => entry.name === name);
+  const matched = exact.length > 0 ? exact : all.filter(buildAddressFilter("name", name));
+  return sortAddresses(matched, "type,size");
+}
+
+/**
+ * Builds the predicate for `include` and `exclude`. Throws `AddressTemplateError` for an invalid
+ * selector or argument.
+ */
+export function buildAddressFilter(by: string, text: string): Predicate {
   switch (by.toLowerCase()) {
     case "name":
       return matching(text, ({ name }) => name);
     case "address":
-      return matching(text, textOf);
+      return matching(text, formatInterfaceAddress);
     case "port":
       return matching(text, () => "0");
     case "network":
@@ -49,62 +59,65 @@ export function chooser(by: string, text: string): Test {
     case "rfcs":
       return anyOf(text, ofRfc);
     case "size": {
-      if (!/^\d{1,3}$/.test(text)) throw new TemplateFault(`invalid size argument (${JSON.stringify(text)})`);
+      if (!/^\d{1,3}$/.test(text)) throw new AddressTemplateError(`invalid size argument (${JSON.stringify(text)})`);
       return ({ prefixLength }) => prefixLength === Number(text);
     }
     default:
-      throw new TemplateFault(`invalid selector ${JSON.stringify(by)}`);
+      throw new AddressTemplateError(`invalid selector ${JSON.stringify(by)}`);
   }
 }
 
-function anyOf(text: string, each: (part: string) => Test): Test {
+function anyOf(text: string, each: (part: string) => Predicate): Predicate {
   const tests = text.split("|").map(each);
-  return (one) => tests.some((test) => test(one));
+  return (entry) => tests.some((test) => test(entry));
 }
 
-function matching(text: string, of: (one: NetInterface) => string): Test {
+function matching(text: string, of: (entry: NetInterface) => string): Predicate {
   try {
     const pattern = new RegExp(text);
-    return (one) => pattern.test(of(one));
+    return (entry) => pattern.test(of(entry));
   } catch {
-    throw new TemplateFault(`unable to compile regexp ${JSON.stringify(text)}: not a regular expression`);
+    throw new AddressTemplateError(`unable to compile regexp ${JSON.stringify(text)}: not a regular expression`);
   }
 }
 
-function inside(cidr: string): Test {
-  if (parseCidr(cidr) === undefined && ipBits(cidr) === undefined) throw new TemplateFault(`unable to create an IP address from ${JSON.stringify(cidr)}`);
+function inside(cidr: string): Predicate {
+  if (parseCidr(cidr) === undefined && ipBits(cidr) === undefined) throw new AddressTemplateError(`unable to create an IP address from ${JSON.stringify(cidr)}`);
   return ({ address }) => (cidr.includes("/") ? inNetwork(address, cidr) : ipBits(address) === ipBits(cidr));
 }
 
-function ofType(type: string): Test {
-  if (!["ip", "ipv4", "ipv6", "unix"].includes(type)) throw new TemplateFault(`unsupported type ${JSON.stringify(type)}`);
+function ofType(type: string): Predicate {
+  if (!["ip", "ipv4", "ipv6", "unix"].includes(type)) throw new AddressTemplateError(`unsupported type ${JSON.stringify(type)}`);
   return ({ family }) => type === "ip" || type === `ipv${family}`;
 }
 
-function ofRfc(text: string): Test {
+function ofRfc(text: string): Predicate {
   const rfc = /^\d{1,5}$/.test(text) ? Number(text) : Number.NaN;
-  if (inRfc("127.0.0.1", rfc) === undefined) throw new TemplateFault(`unsupported RFC ${text}`);
+  if (inRfc("127.0.0.1", rfc) === undefined) throw new AddressTemplateError(`unsupported RFC ${text}`);
   return ({ address }) => inRfc(address, rfc) === true;
 }
 
-/** Flags that the interface has, all of them, or that the address has, any of them: so go-sockaddr joins the two kinds. */
-function withFlags(names: readonly string[]): Test {
+/**
+ * Matches if the interface has all of the listed interface flags, or the address has any of the
+ * listed address flags. This is how go-sockaddr combines them.
+ */
+function withFlags(names: readonly string[]): Predicate {
   const flags = names.filter((name) => INTERFACE_FLAGS.has(name));
   const kinds = names.filter((name) => ADDRESS_KINDS.has(name));
   const unknown = names.find((name) => !INTERFACE_FLAGS.has(name) && !ADDRESS_KINDS.has(name));
-  if (unknown !== undefined) throw new TemplateFault(`unknown interface flag: ${JSON.stringify(unknown)}`);
-  return (one) =>
-    (flags.length > 0 && flags.every((name) => INTERFACE_FLAGS.get(name)?.(one) === true)) ||
-    kinds.some((name) => ADDRESS_KINDS.get(name)?.(one.address) === true);
+  if (unknown !== undefined) throw new AddressTemplateError(`unknown interface flag: ${JSON.stringify(unknown)}`);
+  return (entry) =>
+    (flags.length > 0 && flags.every((name) => INTERFACE_FLAGS.get(name)?.(entry) === true)) ||
+    kinds.some((name) => ADDRESS_KINDS.get(name)?.(entry.address) === true);
 }
 
-const INTERFACE_FLAGS: ReadonlyMap<string, Test> = new Map<string, Test>([
-  ["up", (one) => flagsOf(one).up],
-  ["down", (one) => !flagsOf(one).up],
-  ["broadcast", (one) => flagsOf(one).broadcast],
-  ["loopback", (one) => one.loopback],
-  ["multicast", (one) => flagsOf(one).multicast],
-  ["point-to-point", (one) => flagsOf(one).pointToPoint],
+const INTERFACE_FLAGS: ReadonlyMap<string, Predicate> = new Map<string, Predicate>([
+  ["up", (entry) => getInterfaceFlags(entry).up],
+  ["down", (entry) => !getInterfaceFlags(entry).up],
+  ["broadcast", (entry) => getInterfaceFlags(entry).broadcast],
+  ["loopback", (entry) => entry.loopback],
+  ["multicast", (entry) => getInterfaceFlags(entry).multicast],
+  ["point-to-point", (entry) => getInterfaceFlags(entry).pointToPoint],
 ]);
 
 const within =
@@ -133,29 +146,32 @@ const ORDERS: Readonly<Record<string, Order>> = {
   name: (a, b) => (a.name < b.name ? -1 : a.name > b.name ? 1 : 0),
   port: () => 0,
   private: (a, b) => Number(isSpecial(b.address)) - Number(isSpecial(a.address)),
-  size: (a, b) => compare(sizeOf(b), sizeOf(a)),
+  size: (a, b) => compare(getNetworkSize(b), getNetworkSize(a)),
   type: (a, b) => a.family - b.family,
 };
 
-/** In the order of `by`, such as `default,-type,+address`. Throws `TemplateFault` for an order that is none. */
-export function sorted(list: Addresses, by: string): Addresses {
+/**
+ * Sorts addresses by criteria such as `default,-type,+address`. Throws `AddressTemplateError` for
+ * an unknown criterion.
+ */
+export function sortAddresses(list: Addresses, by: string): Addresses {
   const orders = by.split(",").map((part): Order => {
     const [, sign, name = ""] = /^([+-]?)(.*)$/s.exec(part.trim().toLowerCase()) ?? [];
     const order = Object.hasOwn(ORDERS, name) ? ORDERS[name] : undefined;
-    if (order === undefined) throw new TemplateFault(`unknown sort type: ${JSON.stringify(part)}`);
+    if (order === undefined) throw new AddressTemplateError(`unknown sort type: ${JSON.stringify(part)}`);
     return sign === "-" ? (a, b) => order(b, a) : order;
   });
   return [...list].sort((a, b) => orders.reduce((result, order) => (result === 0 ? order(a, b) : result), 0));
 }
 
-/** Without those that repeat the one before them. */
-export function unique(list: Addresses, by: string): Addresses {
+/** Removes consecutive duplicates. */
+export function dedupeAddresses(list: Addresses, by: string): Addresses {
   const name = by.toLowerCase();
-  if (name !== "address" && name !== "name") throw new TemplateFault(`unsupported unique constraint ${JSON.stringify(by)}`);
-  const of = (one: NetInterface): string => attribute(one, name === "address" ? "string" : name);
-  return list.filter((one, at) => {
+  if (name !== "address" && name !== "name") throw new AddressTemplateError(`unsupported unique constraint ${JSON.stringify(by)}`);
+  const of = (entry: NetInterface): string => getAddressAttribute(entry, name === "address" ? "string" : name);
+  return list.filter((entry, at) => {
     const before = list[at - 1];
-    return before === undefined || of(before) !== of(one);
+    return before === undefined || of(before) !== of(entry);
   });
 }
 

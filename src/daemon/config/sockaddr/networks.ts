@@ -1,6 +1,6 @@
 import { inNetwork } from "../ip.ts";
 
-/** Networks with a purpose of their own, by the number of the RFC that says so. */
+/** Special-purpose networks, by the number of the RFC that defines them. */
 const BY_RFC: ReadonlyMap<number, readonly string[]> = new Map([
   [919, ["255.255.255.255/32"]],
   [1112, ["224.0.0.0/4"]],
@@ -39,20 +39,26 @@ const BY_RFC: ReadonlyMap<number, readonly string[]> = new Map([
   [7335, ["192.0.0.0/29"]],
 ]);
 
-/** Those that RFC 6890 calls not forwardable: a router never passes them on. */
+/** Networks that RFC 6890 marks as not forwardable by routers. */
 const NOT_FORWARDED = [
   ...["0.0.0.0/8", "127.0.0.0/8", "169.254.0.0/16", "192.0.0.0/24", "192.0.2.0/24", "198.51.100.0/24", "203.0.113.0/24", "224.0.0.0/4", "240.0.0.0/4"],
   ...["::1/128", "::/128", "::ffff:0:0/96", "2001:db8::/32", "2001:10::/28", "fe80::/10", "ff00::/8"],
 ];
 
-/** Every IPv4 network of RFC 6890 that is not global, and the multicast ones: what Consul calls private when it looks for an address by itself. */
-const NOT_PUBLIC = [...networksOf(6890), "224.0.0.0/4"].filter((cidr) => !cidr.includes(":") && cidr !== "0.0.0.0/8");
+/**
+ * The non-global IPv4 networks of RFC 6890, plus multicast. Consul treats these as private when it
+ * auto-detects an address.
+ */
+const NOT_PUBLIC = [...getRfcNetworks(6890), "224.0.0.0/4"].filter((cidr) => !cidr.includes(":") && cidr !== "0.0.0.0/8");
 
-function networksOf(rfc: number): readonly string[] {
+function getRfcNetworks(rfc: number): readonly string[] {
   return BY_RFC.get(rfc) ?? [];
 }
 
-/** Whether an RFC is about this address; `undefined` where the RFC is none of those known. */
+/**
+ * Reports whether the address is in a network that the RFC defines. Returns `undefined` for an
+ * unknown RFC.
+ */
 export function inRfc(address: string, rfc: number): boolean | undefined {
   return BY_RFC.get(rfc)?.some((cidr) => inNetwork(address, cidr));
 }

@@ -1,56 +1,62 @@
 import { type Command, DEPTH_MAX, type Node, type Operand, type Pipe, parseNodes } from "../../../lib/template/syntax.ts";
-import { SyntaxFault } from "../../../lib/template/tokens.ts";
+import { TemplateSyntaxError } from "../../../lib/template/tokens.ts";
 import { unreachable } from "../../../lib/util/assert.ts";
 import { ConfigError } from "../decode.ts";
 import type { ListInterfaces, NetInterface } from "../interfaces.ts";
-import { attribute, TemplateFault, textOf } from "./address.ts";
+import { getAddressAttribute, AddressTemplateError, formatInterfaceAddress } from "./address.ts";
 import { FUNCTIONS, isAddresses, type Value } from "./functions.ts";
 import { isNotPublic } from "./networks.ts";
 
 /**
- * Fills in `{{ … }}` in an address in the language of HashiCorp's go-sockaddr, such as `{{ GetInterfaceIP "eth0" }}` or
- * `{{ GetPrivateInterfaces | exclude "type" "IPv6" | attr "address" }}`; README.md lists it. Text without braces stays as it is.
- * Throws `ConfigError` that quotes the template.
+ * Expands a HashiCorp go-sockaddr template, such as `{{ GetInterfaceIP "eth0" }}` or `{{
+ * GetPrivateInterfaces | exclude "type" "IPv6" | attr "address" }}`. See README.md for the syntax.
+ * Text without a template is only trimmed. Throws a `ConfigError` that quotes the template.
  */
-export function fillAddress(text: string, interfaces: ListInterfaces): string {
+export function expandAddressTemplate(text: string, interfaces: ListInterfaces): string {
   if (!text.includes("{{")) return text.trim();
   const quoted = JSON.stringify(text);
   try {
     const nodes = parseNodes(text);
     checkNames(nodes);
-    return new Filling(interfaces()).list(nodes).trim();
+    return new TemplateEvaluator(interfaces()).list(nodes).trim();
   } catch (error) {
-    if (error instanceof SyntaxFault)
+    if (error instanceof TemplateSyntaxError)
       throw new ConfigError(`error parsing ${quoted}: unable to parse template ${quoted}: template: sockaddr.Parse:1: ${describeSyntaxError(error)}`, {
         cause: error,
       });
-    if (error instanceof TemplateFault)
+    if (error instanceof AddressTemplateError)
       throw new ConfigError(`error parsing ${quoted}: unable to execute sockaddr input ${quoted}: ${error.message}`, { cause: error });
     throw error;
   }
 }
 
 /**
- * The IPv4 addresses of this machine that an agent may advertise unasked: those that are nobody's on the internet (RFC 6890), loopback aside. Interfaces
- * without a carrier count only when no other has such an address.
+ * Returns the private (RFC 6890), non-loopback IPv4 addresses that an agent may advertise by
+ * default. Interfaces without a carrier are used only if no other interface has such an address.
  */
 export function privateAddresses(interfaces: ListInterfaces): readonly NetInterface[] {
   const found = interfaces().filter((one) => one.family === 4 && !one.loopback && isNotPublic(one.address));
-  const carried = found.filter(({ noCarrier }) => noCarrier !== true);
-  return carried.length > 0 ? carried : found;
+  const withCarrier = found.filter(({ noCarrier }) => noCarrier !== true);
+  return withCarrier.length > 0 ? withCarrier : found;
 }
 
-/** The pipes `{{ … }}` of a text, each by itself; none when it has conditions or variables, of which a part says nothing. */
-export function singlePipes(text: string): readonly string[] {
+/**
+ * Returns each `{{ … }}` pipeline in the text. Returns none if the template uses control flow or
+ * variables, because its pipelines cannot then be evaluated separately.
+ */
+export function extractPipelines(text: string): readonly string[] {
   return /\{\{-?\s*(?:if|range|with|\$)/.test(text) ? [] : (text.match(/\{\{.*?\}\}/g) ?? []);
 }
 
-function describeSyntaxError({ code, message }: SyntaxFault): string {
+function describeSyntaxError({ code, message }: TemplateSyntaxError): string {
   if (code === "too-deep") return `nested deeper than ${DEPTH_MAX} levels`;
   return code === "unterminated-string" ? `unexpected ${message} in command` : message;
 }
 
-/** Functions are looked up before anything runs, as in Go: a name in a branch that is not taken counts too. */
+/**
+ * Validates function names before execution, as Go does, including those in branches that are not
+ * taken.
+ */
 function checkNames(nodes: readonly Node[]): void {
   for (const node of nodes) {
     if (node.kind === "text") continue;
@@ -62,16 +68,16 @@ function checkNames(nodes: readonly Node[]): void {
 }
 
 function checkPipe(pipe: Pipe): void {
-  if (pipe.variables.length > 1) throw new SyntaxFault('unexpected "," in command', 0);
+  if (pipe.variables.length > 1) throw new TemplateSyntaxError('unexpected "," in command', 0);
   for (const operand of pipe.commands.flat()) {
     if (operand.kind === "pipe") checkPipe(operand.pipe);
-    if (operand.kind === "function" && !FUNCTIONS.has(operand.name)) throw new SyntaxFault(`function ${JSON.stringify(operand.name)} not defined`, operand.at);
+    if (operand.kind === "function" && !FUNCTIONS.has(operand.name)) throw new TemplateSyntaxError(`function ${JSON.stringify(operand.name)} not defined`, operand.at);
     if (operand.kind === "constant" && typeof operand.value === "number" && !Number.isInteger(operand.value))
-      throw new SyntaxFault('unexpected "." in command', operand.at);
+      throw new TemplateSyntaxError('unexpected "." in command', operand.at);
   }
 }
 
-class Filling {
+class TemplateEvaluator {
   readonly #all: readonly NetInterface[];
   readonly #variables = new Map<string, Value>();
   #dot: Value;
@@ -91,7 +97,7 @@ class Filling {
         return node.text;
       case "print": {
         const value = this.#pipe(node.pipe);
-        return node.pipe.variables.length === 0 ? shown(value) : "";
+        return node.pipe.variables.length === 0 ? formatValue(value) : "";
       }
       case "if": {
         const holds = isTrue(this.#pipe(node.pipe));
@@ -103,7 +109,7 @@ class Filling {
       }
       case "range": {
         const value = this.#pipe(node.pipe);
-        if (!isAddresses(value)) throw new TemplateFault("range can't iterate over this value");
+        if (!isAddresses(value)) throw new AddressTemplateError("range can't iterate over this value");
         return value.length === 0 ? this.list(node.otherwise) : value.map((one) => this.#within(one, node.then)).join("");
       }
       default:
@@ -127,20 +133,20 @@ class Filling {
     return result;
   }
 
-  /** The result of the command before it is the last argument. */
-  #command([head, ...given]: Command, piped: Value | undefined): Value {
-    if (head === undefined) throw new TemplateFault("missing value for command");
+  /** Evaluates a command, passing the previous command's result as the last argument. */
+  #command([head, ...operands]: Command, piped: Value | undefined): Value {
+    if (head === undefined) throw new AddressTemplateError("missing value for command");
     const call = head.kind === "function" ? FUNCTIONS.get(head.name) : undefined;
     if (call === undefined) {
-      if (given.length > 0 || piped !== undefined) throw new TemplateFault(`can't give argument to non-function ${nameOf(head)}`);
+      if (operands.length > 0 || piped !== undefined) throw new AddressTemplateError(`can't give argument to non-function ${describeOperand(head)}`);
       return this.#operand(head);
     }
-    const args = given.map((operand) => this.#operand(operand));
+    const args = operands.map((operand) => this.#operand(operand));
     if (piped !== undefined) args.push(piped);
     try {
       return call(args, this.#all);
     } catch (error) {
-      if (error instanceof TemplateFault) throw new TemplateFault(`error calling ${nameOf(head)}: ${error.message}`);
+      if (error instanceof AddressTemplateError) throw new AddressTemplateError(`error calling ${describeOperand(head)}: ${error.message}`);
       throw error;
     }
   }
@@ -148,13 +154,13 @@ class Filling {
   #operand(operand: Operand): Value {
     switch (operand.kind) {
       case "constant":
-        if (operand.value === undefined) throw new SyntaxFault('function "nil" not defined', operand.at);
+        if (operand.value === undefined) throw new TemplateSyntaxError('function "nil" not defined', operand.at);
         return operand.value;
       case "pipe":
         return operand.path.reduce(readField, this.#pipe(operand.pipe));
       case "variable": {
         const value = this.#variables.get(operand.name);
-        if (value === undefined) throw new SyntaxFault(`undefined variable ${JSON.stringify(operand.name)}`, operand.at);
+        if (value === undefined) throw new TemplateSyntaxError(`undefined variable ${JSON.stringify(operand.name)}`, operand.at);
         return operand.path.reduce(readField, value);
       }
       case "dot":
@@ -168,11 +174,11 @@ class Filling {
 }
 
 function readField(value: Value, name: string): Value {
-  if (isAddresses(value) || typeof value !== "object") throw new TemplateFault(`can't evaluate field ${name}`);
-  return attribute(value, name.toLowerCase());
+  if (isAddresses(value) || typeof value !== "object") throw new AddressTemplateError(`can't evaluate field ${name}`);
+  return getAddressAttribute(value, name.toLowerCase());
 }
 
-function nameOf(operand: Operand): string {
+function describeOperand(operand: Operand): string {
   switch (operand.kind) {
     case "constant":
       return JSON.stringify(operand.value) ?? "nil";
@@ -192,7 +198,7 @@ function isTrue(value: Value): boolean {
   return isAddresses(value) ? value.length > 0 : typeof value === "object" || Boolean(value);
 }
 
-function shown(value: Value): string {
+function formatValue(value: Value): string {
   if (isAddresses(value)) return value.map(({ address }) => address).join(" ");
-  return typeof value === "object" ? textOf(value) : String(value);
+  return typeof value === "object" ? formatInterfaceAddress(value) : String(value);
 }

@@ -1,18 +1,18 @@
 import { bool, duration, text } from "./entry.ts";
 
 export const ACCESS = {
-  enabled: bool("acl.enabled", "Turns access control on."),
-  defaultPolicy: text("acl.default_policy", "What may be done where no rule of the token says anything: allow or deny.", {
+  enabled: bool("acl.enabled", "Enables access control (ACLs)."),
+  defaultPolicy: text("acl.default_policy", "Policy for operations that no rule of the token covers: allow or deny.", {
     default: "allow",
     formerly: "acl_default_policy",
     shown: "ACLDefaultPolicy",
   }),
-  downPolicy: text("acl.down_policy", "What applies to a token while no server can be asked: allow, deny, extend-cache or async-cache.", {
+  downPolicy: text("acl.down_policy", "How tokens are resolved while no server is reachable: allow, deny, extend-cache or async-cache.", {
     default: "extend-cache",
     formerly: "acl_down_policy",
     shown: "ACLDownPolicy",
   }),
-  enableKeyListPolicy: bool("acl.enable_key_list_policy", "Listing keys needs the permission `list`, not only `read`.", {
+  enableKeyListPolicy: bool("acl.enable_key_list_policy", "Requires the `list` permission, instead of only `read`, to list keys.", {
     formerly: "acl_enable_key_list_policy",
     shown: "ACLEnableKeyListPolicy",
   }),
@@ -22,18 +22,18 @@ export const ACCESS = {
   }),
   enableHostPolicy: bool(
     "acl.enable_host_policy",
-    "Programs on the machines of agents need the rule `host`. When this is off, a token without such a rule may run them.",
+    "Requires a `host` rule to run programs on agent hosts. When disabled, a token without a `host` rule may run them.",
     { own: true },
   ),
-  tokenTtlMs: duration("acl.token_ttl", "How long a token is remembered before the servers are asked again.", {
+  tokenTtlMs: duration("acl.token_ttl", "How long a token is cached before it is fetched from the servers again.", {
     default: "30s",
     formerly: "acl_ttl",
     shown: "ACLTokenTTL",
   }),
-  persistTokens: bool("acl.enable_token_persistence", "Tokens that the agent was given by HTTP are kept over restarts.", {
+  persistTokens: bool("acl.enable_token_persistence", "Persists tokens that were set through the HTTP API across agent restarts.", {
     shown: "ACLEnableTokenPersistence",
   }),
-  replicatesTokens: bool("acl.enable_token_replication", "Servers copy policies, roles and global tokens from `primary_datacenter`.", {
+  replicatesTokens: bool("acl.enable_token_replication", "Makes servers replicate policies, roles and global tokens from `primary_datacenter`.", {
     shown: "ACLTokenReplication",
   }),
 };
@@ -44,23 +44,23 @@ export const TOKENS = {
     shown: "ACLMasterToken",
     secret: true,
   }),
-  agent: text("acl.tokens.agent", "Token for what the agent itself asks of the servers.", {
+  agent: text("acl.tokens.agent", "Token that the agent uses for its own requests to the servers.", {
     formerly: "acl_agent_token",
     shown: "ACLAgentToken",
     secret: true,
   }),
-  agentMaster: text("acl.tokens.agent_master", "Token that may manage this agent, also while no server can be asked.", {
+  agentMaster: text("acl.tokens.agent_master", "Token that can manage this agent, even while no server is reachable.", {
     formerly: "acl_agent_master_token",
     shown: "ACLAgentMasterToken",
     secret: true,
   }),
-  default: text("acl.tokens.default", "Token for requests that bring none.", { formerly: "acl_token", shown: "ACLToken", secret: true }),
-  replication: text("acl.tokens.replication", "Token that servers show to the primary datacenter for `acl.enable_token_replication`. It needs `acl:write`.", {
+  default: text("acl.tokens.default", "Token used for requests that do not provide one.", { formerly: "acl_token", shown: "ACLToken", secret: true }),
+  replication: text("acl.tokens.replication", "Token that servers present to the primary datacenter for `acl.enable_token_replication`. Requires `acl:write`.", {
     formerly: "acl_replication_token",
     shown: "ACLReplicationToken",
     secret: true,
   }),
 };
 
-/** Older ways to say it. Those with another name alone stand at the settings above. */
-export const ACL_DATACENTER = text("acl_datacenter", "Older way to turn access control on; names the primary datacenter.");
+/** A legacy setting. Keys that were only renamed are listed under `formerly` above. */
+export const ACL_DATACENTER = text("acl_datacenter", "Legacy setting that enables ACLs and names the primary datacenter.");

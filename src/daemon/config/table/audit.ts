@@ -1,12 +1,12 @@
-import { type Keys, keys, mapOf, object } from "../schema/kinds.ts";
+import { type KeySchema, keys, mapOf, object } from "../schema/kinds.ts";
 import { definitions, type SettingEntry } from "./entry.ts";
 
-const KEYS: Keys = keys(
+const KEYS: KeySchema = keys(
   { bool: "enabled" },
   { sink: mapOf(object(() => keys({ string: "name type format path delivery_guarantee rotate_duration", int: "rotate_bytes rotate_max_files" }))) },
 );
 
-/** Becomes `AuditSettings`. */
+/** The `audit` block, which is parsed into `AuditSink` values. */
 export const AUDIT: readonly SettingEntry[] = [
-  definitions("audit", "Writes down who changed what: `enabled`, and for each `sink` a `path` and when to begin a new file.", { of: () => KEYS }),
+  definitions("audit", "Configures the audit log, which records who changed what. Set `enabled`, and give each `sink` a `path` and rotation options.", { of: () => KEYS }),
 ];

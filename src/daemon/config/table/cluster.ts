@@ -1,12 +1,12 @@
 import { bool, duration, int, text, texts, uint } from "./entry.ts";
 
 export const JOIN = {
-  startJoin: texts("start_join", "Address of a member to join at the start.", { flag: "join", shown: "StartJoinAddrsLAN" }),
+  startJoin: texts("start_join", "Address of a member to join at startup.", { flag: "join", shown: "StartJoinAddrsLAN" }),
   retryJoin: texts("retry_join", "Address of a member to join, retried until it succeeds.", { flag: "retry-join", shown: "RetryJoinLAN" }),
-  retryIntervalMs: duration("retry_interval", "Time between attempts to join.", { default: "30s", flag: "retry-interval", shown: "RetryJoinIntervalLAN" }),
-  retryMax: int("retry_max", "Attempts to join before the agent gives up; 0: no limit.", { flag: "retry-max", shown: "RetryJoinMaxAttemptsLAN" }),
-  startJoinWan: texts("start_join_wan", "Address of a server of another datacenter to join at the start.", { flag: "join-wan", shown: "StartJoinAddrsWAN" }),
-  retryJoinWan: texts("retry_join_wan", "Address of a server of another datacenter to join, retried until it succeeds.", {
+  retryIntervalMs: duration("retry_interval", "Time to wait between join attempts.", { default: "30s", flag: "retry-interval", shown: "RetryJoinIntervalLAN" }),
+  retryMax: int("retry_max", "Maximum number of join attempts, or 0 for no limit.", { flag: "retry-max", shown: "RetryJoinMaxAttemptsLAN" }),
+  startJoinWan: texts("start_join_wan", "Address of a server in another datacenter to join at startup.", { flag: "join-wan", shown: "StartJoinAddrsWAN" }),
+  retryJoinWan: texts("retry_join_wan", "Address of a server in another datacenter to join, retried until it succeeds.", {
     flag: "retry-join-wan",
     shown: "RetryJoinWAN",
   }),
@@ -15,42 +15,42 @@ export const JOIN = {
     flag: "retry-interval-wan",
     shown: "RetryJoinIntervalWAN",
   }),
-  retryMaxWan: int("retry_max_wan", "Attempts to join another datacenter before the agent gives up; 0: no limit.", {
+  retryMaxWan: int("retry_max_wan", "Maximum number of attempts to join another datacenter, or 0 for no limit.", {
     flag: "retry-max-wan",
     shown: "RetryJoinMaxAttemptsWAN",
   }),
-  rejoinAfterLeave: bool("rejoin_after_leave", "Rejoins the cluster after the agent has left it.", { flag: "rejoin", shown: "RejoinAfterLeave" }),
+  rejoinAfterLeave: bool("rejoin_after_leave", "Rejoins the cluster at startup even if the agent previously left it.", { flag: "rejoin", shown: "RejoinAfterLeave" }),
 };
 
 export const RAFT = {
   multiplier: int(
     "performance.raft_multiplier",
-    "Scales all election times, 1 to 10. At 1 fail-over takes about a second; for machines that are not overloaded.",
+    "Scales all Raft election timeouts, from 1 to 10. At 1, failover takes about a second, which suits machines that are not overloaded.",
     { default: 5, inDev: 1 },
   ),
-  snapshotThreshold: int("raft_snapshot_threshold", "Log entries after which a snapshot is taken, once they have half the size of the last one.", {
+  snapshotThreshold: int("raft_snapshot_threshold", "Number of new log entries that triggers a snapshot, provided that they total at least half the size of the last snapshot.", {
     zero: 16_384,
     shown: "RaftSnapshotThreshold",
   }),
   snapshotIntervalMs: duration("raft_snapshot_interval", "", { zero: "30s", shown: "RaftSnapshotInterval", effect: "none" }),
-  trailingLogs: int("raft_trailing_logs", "Log entries kept behind a snapshot for slow followers.", { zero: 10_240, shown: "RaftTrailingLogs" }),
+  trailingLogs: int("raft_trailing_logs", "Number of log entries retained after a snapshot so that slow followers can catch up.", { zero: 10_240, shown: "RaftTrailingLogs" }),
 };
 
 export const AUTOPILOT = {
-  cleanupDeadServers: bool("autopilot.cleanup_dead_servers", "Removes failed servers from the cluster as long as a quorum stays.", {
+  cleanupDeadServers: bool("autopilot.cleanup_dead_servers", "Removes failed servers from the cluster, provided that a quorum remains.", {
     default: true,
     shown: "AutopilotCleanupDeadServers",
   }),
-  lastContactThresholdMs: duration("autopilot.last_contact_threshold", "A server that the leader has not heard from for this long is unhealthy.", {
+  lastContactThresholdMs: duration("autopilot.last_contact_threshold", "Maximum time without contact with the leader before a server is considered unhealthy.", {
     default: "200ms",
     shown: "AutopilotLastContactThreshold",
   }),
-  maxTrailingLogs: int("autopilot.max_trailing_logs", "A server that is this many log entries behind is unhealthy.", {
+  maxTrailingLogs: int("autopilot.max_trailing_logs", "Maximum number of log entries that a server can lag behind before it is considered unhealthy.", {
     default: 250,
     shown: "AutopilotMaxTrailingLogs",
   }),
-  minQuorum: uint("autopilot.min_quorum", "Dead servers are removed only while this many remain.", { default: 0, shown: "AutopilotMinQuorum" }),
-  serverStabilizationTimeMs: duration("autopilot.server_stabilization_time", "How long a new server must be healthy before it votes.", {
+  minQuorum: uint("autopilot.min_quorum", "Minimum number of servers that must remain when dead servers are removed.", { default: 0, shown: "AutopilotMinQuorum" }),
+  serverStabilizationTimeMs: duration("autopilot.server_stabilization_time", "How long a new server must be healthy before it becomes a voter.", {
     default: "10s",
     shown: "AutopilotServerStabilizationTime",
   }),

@@ -1,39 +1,39 @@
 import { bool, duration, int, type SettingEntry, text, textMap, texts, uint32 } from "./entry.ts";
 
 export const DNS = {
-  allowStale: bool("dns_config.allow_stale", "Any server may answer, not only the leader.", { default: true, reloads: true, shown: "DNSAllowStale" }),
-  maxStaleMs: duration("dns_config.max_stale", "Data older than this is asked of the leader.", { default: "87600h", reloads: true, shown: "DNSMaxStale" }),
-  onlyPassing: bool("dns_config.only_passing", "Leaves out instances with warnings, not only critical ones.", { reloads: true, shown: "DNSOnlyPassing" }),
-  enableTruncate: bool("dns_config.enable_truncate", "Says so when an answer was cut, so that clients ask again over TCP.", {
+  allowStale: bool("dns_config.allow_stale", "Allows any server, not only the leader, to serve the data for DNS queries.", { default: true, reloads: true, shown: "DNSAllowStale" }),
+  maxStaleMs: duration("dns_config.max_stale", "Maximum staleness of a result. Older results are fetched again from the leader.", { default: "87600h", reloads: true, shown: "DNSMaxStale" }),
+  onlyPassing: bool("dns_config.only_passing", "Excludes instances with warning checks, in addition to those with critical checks.", { reloads: true, shown: "DNSOnlyPassing" }),
+  enableTruncate: bool("dns_config.enable_truncate", "Sets the truncated (TC) flag on truncated responses, so that clients retry over TCP.", {
     reloads: true,
     shown: "DNSEnableTruncate",
   }),
-  disableCompression: bool("dns_config.disable_compression", "Writes names in full.", { reloads: true, shown: "DNSDisableCompression" }),
-  aRecordLimit: int("dns_config.a_record_limit", "Most addresses in an answer. 0: no limit.", { default: 0, reloads: true, shown: "DNSARecordLimit" }),
-  udpAnswerLimit: int("dns_config.udp_answer_limit", "Most records over UDP without EDNS.", { default: 3, reloads: true, shown: "DNSUDPAnswerLimit" }),
-  nodeMetaTxt: bool("dns_config.enable_additional_node_meta_txt", "Adds the metadata of nodes as TXT records.", {
+  disableCompression: bool("dns_config.disable_compression", "Disables name compression in DNS responses.", { reloads: true, shown: "DNSDisableCompression" }),
+  aRecordLimit: int("dns_config.a_record_limit", "Maximum number of addresses in a response, or 0 for no limit.", { default: 0, reloads: true, shown: "DNSARecordLimit" }),
+  udpAnswerLimit: int("dns_config.udp_answer_limit", "Maximum number of records in a UDP response without EDNS.", { default: 3, reloads: true, shown: "DNSUDPAnswerLimit" }),
+  nodeMetaTxt: bool("dns_config.enable_additional_node_meta_txt", "Includes node metadata in responses as TXT records.", {
     default: true,
     reloads: true,
     shown: "DNSNodeMetaTXT",
   }),
-  useCache: bool("dns_config.use_cache", "Answers from the agent's cache.", { reloads: true, shown: "DNSUseCache" }),
-  cacheMaxAgeMs: duration("dns_config.cache_max_age", "Oldest answer that is taken from the agent's cache, with `use_cache`.", {
+  useCache: bool("dns_config.use_cache", "Serves DNS queries from the agent's cache.", { reloads: true, shown: "DNSUseCache" }),
+  cacheMaxAgeMs: duration("dns_config.cache_max_age", "Maximum age of a cached result when `use_cache` is enabled.", {
     reloads: true,
     shown: "DNSCacheMaxAge",
   }),
-  recursorTimeoutMs: duration("dns_config.recursor_timeout", "How long one recursor is waited for.", {
+  recursorTimeoutMs: duration("dns_config.recursor_timeout", "Timeout for a query to each upstream DNS server.", {
     default: "2s",
     reloads: true,
     shown: "DNSRecursorTimeout",
   }),
-  translateWanAddrs: bool("translate_wan_addrs", "Gives what is in another datacenter by its WAN address.", { shown: "TranslateWANAddrs" }),
+  translateWanAddrs: bool("translate_wan_addrs", "Returns WAN addresses for nodes and services in other datacenters.", { shown: "TranslateWANAddrs" }),
 };
 
 export const SOA = {
-  refresh: uint32("dns_config.soa.refresh", "Field of the SOA record.", { default: 3600, unit: "seconds", reloads: true, shown: "DNSSOA.Refresh" }),
-  retry: uint32("dns_config.soa.retry", "Field of the SOA record.", { default: 600, unit: "seconds", reloads: true, shown: "DNSSOA.Retry" }),
-  expire: uint32("dns_config.soa.expire", "Field of the SOA record.", { default: 86_400, unit: "seconds", reloads: true, shown: "DNSSOA.Expire" }),
-  minTtl: uint32("dns_config.soa.min_ttl", "How long clients may remember that a name is not there.", {
+  refresh: uint32("dns_config.soa.refresh", "Refresh interval in the SOA record.", { default: 3600, unit: "seconds", reloads: true, shown: "DNSSOA.Refresh" }),
+  retry: uint32("dns_config.soa.retry", "Retry interval in the SOA record.", { default: 600, unit: "seconds", reloads: true, shown: "DNSSOA.Retry" }),
+  expire: uint32("dns_config.soa.expire", "Expire time in the SOA record.", { default: 86_400, unit: "seconds", reloads: true, shown: "DNSSOA.Expire" }),
+  minTtl: uint32("dns_config.soa.min_ttl", "Minimum TTL in the SOA record, which controls how long clients cache negative responses.", {
     unit: "seconds",
     default: 0,
     reloads: true,
@@ -41,11 +41,11 @@ export const SOA = {
   }),
 };
 
-/** Those that become something else: `DnsConfig`. */
+/** Settings that are converted before they are stored in `DnsConfig`. */
 export const DNS_OTHERS: readonly SettingEntry[] = [
-  text("domain", "Domain of the names in DNS; consul. when not given.", { flag: "domain" }),
-  text("alt_domain", "A second domain for DNS.", { flag: "alt-domain" }),
-  duration("dns_config.node_ttl", "How long clients may keep the address of a node.", { default: "0s", reloads: true }),
-  textMap("dns_config.service_ttl", "How long clients may keep the answer for a service, by its name; `*` for all others.", { reloads: true }),
-  texts("recursors", "DNS server for names outside the domain.", { flag: "recursor", reloads: true, shown: "DNSRecursors" }),
+  text("domain", "Domain to serve DNS queries for. Defaults to `consul.`.", { flag: "domain" }),
+  text("alt_domain", "Additional domain to serve DNS queries for.", { flag: "alt-domain" }),
+  duration("dns_config.node_ttl", "TTL for node lookups.", { default: "0s", reloads: true }),
+  textMap("dns_config.service_ttl", "TTL for service lookups, by service name. `*` matches all other services.", { reloads: true }),
+  texts("recursors", "Upstream DNS server for names outside the domain.", { flag: "recursor", reloads: true, shown: "DNSRecursors" }),
 ];

@@ -1,69 +1,85 @@
 import { durationToMs, formatDurationMs, parseDuration } from "../../../lib/util/duration.ts";
 import type { JsonValue } from "../../../lib/util/json.ts";
-import type { Reader } from "../reader.ts";
-import { BOOL, FLOAT, INT, type Keys, type Kind, listOf, OPAQUE_MAP, object, STRING, STRING_MAP, STRINGS, UINT, UINT32, UINT64 } from "../schema/kinds.ts";
+import type { ConfigReader } from "../reader.ts";
+import { BOOL, FLOAT, INT, type KeySchema, type SettingKind, listOf, OPAQUE_MAP, object, STRING, STRING_MAP, STRINGS, UINT, UINT32, UINT64 } from "../schema/kinds.ts";
 import type { Definition, Setting } from "../settings.ts";
 
-/** What a setting may say of itself besides key, type and meaning. `W` is its form in a file. */
+/** Optional attributes of a setting. `W` is the type of its value in a configuration file. */
 export interface SettingOptions<W extends Setting> {
   readonly default?: W;
-  /** The default of an agent with `-dev`, where that is another. */
+  /** The default in `-dev` mode, if it differs. */
   readonly inDev?: W;
-  /** What 0 stands for, which is the default then. `agent/self` shows the 0, as Consul does. */
+  /**
+   * The value to use when the setting is 0 or unset. `agent/self` still reports 0, as Consul does.
+   */
   readonly zero?: W;
   readonly unit?: "bytes" | "seconds";
   /** The flag of `kvorum agent` that sets it, without dashes. */
   readonly flag?: string;
-  /** Consul does not have it. */
+  /** Marks a setting that is specific to Kvorum. */
   readonly own?: true;
-  /** An older name, which counts where this one is not given. */
+  /** A legacy key, used if the current key is not set. */
   readonly formerly?: string;
-  /** A running agent takes a change over. */
+  /** A change takes effect on reload, without a restart. */
   readonly reloads?: true;
-  /** Its name in `agent/self`; a dot leads into an object. Absent: `debug-config.ts` shows it, or nothing does. */
+  /**
+   * The field name in `agent/self`, with dots for nested objects. If absent, the setting is either
+   * reported by `debug-config.ts` or omitted.
+   */
   readonly shown?: string;
-  /** `agent/self` does not tell it. */
+  /** Redacts the value in `agent/self`. */
   readonly secret?: true;
-  /** `none`: nothing uses it. `enterprise`: it belongs to Consul Enterprise. The start names both in a warning. */
+  /**
+   * Marks an ignored setting: `none` if it is unused, or `enterprise` if it belongs to Consul
+   * Enterprise. Both cause a warning at startup.
+   */
   readonly effect?: "none" | "enterprise";
 }
 
-/** All that is known of a setting. `T` is what the program gets: durations are in milliseconds. */
+/**
+ * The definition of a setting. `T` is the type of its parsed value, with durations in milliseconds.
+ */
 export interface SettingEntry<T = unknown> extends SettingOptions<Setting> {
-  /** With its sections: `ports.http`. */
+  /** The full dotted key, such as `ports.http`. */
   readonly key: string;
-  /** One sentence for the manual and the help of its flag. */
+  /** Description for the reference manual and the flag's help text. */
   readonly about: string;
-  readonly kind: Kind;
-  /** The type as the manual calls it. */
+  readonly kind: SettingKind;
+  /** The type name shown in the manual. */
   readonly type: string;
-  /** The value, or the default. Notes in `from` what is no such value. */
-  read(from: Reader): T;
-  /** As `agent/self` shows it. */
-  show(from: Reader): JsonValue;
+  /**
+   * Returns the configured value or the default. Records an error in `from` if the value is
+   * invalid.
+   */
+  read(from: ConfigReader): T;
+  /** Returns the value as reported by `agent/self`. */
+  show(from: ConfigReader): JsonValue;
 }
 
-/** What a group of settings gives, under the names of its entries. */
-export type ValuesOf<G extends Readonly<Record<string, SettingEntry>>> = { readonly [K in keyof G]: ReturnType<G[K]["read"]> };
+/** The parsed values of a group of settings, keyed like the group. */
+export type SettingValues<G extends Readonly<Record<string, SettingEntry>>> = { readonly [K in keyof G]: ReturnType<G[K]["read"]> };
 
-export function valuesOf<G extends Readonly<Record<string, SettingEntry>>>(from: Reader, group: G): ValuesOf<G> {
-  return Object.fromEntries(Object.entries(group).map(([name, entry]) => [name, entry.read(from)])) as ValuesOf<G>;
+export function readSettings<G extends Readonly<Record<string, SettingEntry>>>(from: ConfigReader, group: G): SettingValues<G> {
+  return Object.fromEntries(Object.entries(group).map(([name, entry]) => [name, entry.read(from)])) as SettingValues<G>;
 }
 
-type Make<T, W extends Setting> = (key: string, about: string, options?: SettingOptions<W>) => SettingEntry<T>;
+type SettingFactory<T, W extends Setting> = (key: string, about: string, options?: SettingOptions<W>) => SettingEntry<T>;
 
-interface Type<T, W extends Setting> {
-  readonly kind: Kind;
+interface SettingType<T, W extends Setting> {
+  readonly kind: SettingKind;
   readonly type: string;
-  /** The value at a key, or the given default in the form of a file. */
-  readonly read: (from: Reader, key: string, otherwise: W | undefined) => T;
+  /**
+   * Reads the value at a key, falling back to a default that is written in configuration file
+   * syntax.
+   */
+  readonly read: (from: ConfigReader, key: string, fallback: W | undefined) => T;
   readonly show?: (value: T) => JsonValue;
 }
 
-function settingOf<T, W extends Setting>({ kind, type, read, show = (value) => value as JsonValue }: Type<T, W>): Make<T, W> {
+function createSettingFactory<T, W extends Setting>({ kind, type, read, show = (value) => value as JsonValue }: SettingType<T, W>): SettingFactory<T, W> {
   return (key, about, options = {}) => {
     const { zero, formerly, secret = false, unit } = options;
-    const given = (from: Reader): T => read(from, formerly !== undefined && !isSet(from, key) && isSet(from, formerly) ? formerly : key, options.default);
+    const readConfigured = (from: ConfigReader): T => read(from, formerly !== undefined && !isSet(from, key) && isSet(from, formerly) ? formerly : key, options.default);
     return {
       ...options,
       key,
@@ -71,53 +87,58 @@ function settingOf<T, W extends Setting>({ kind, type, read, show = (value) => v
       kind,
       type: unit ?? type,
       read: (from) => {
-        const value = given(from);
+        const value = readConfigured(from);
         return zero !== undefined && Number(value) <= 0 ? read(from, "", zero) : value;
       },
-      show: (from) => (secret ? "hidden" : show(given(from))),
+      show: (from) => (secret ? "hidden" : show(readConfigured(from))),
     };
   };
 }
 
-/** An empty text says nothing where an older name may. */
-function isSet(from: Reader, key: string): boolean {
+/**
+ * Reports whether a key is set. An empty string counts as unset, so that the legacy key can apply.
+ */
+function isSet(from: ConfigReader, key: string): boolean {
   return from.has(key) && from.string(key, "set") !== "";
 }
 
-function numberOf(kind: Kind, type: string): Make<number, number> {
-  return settingOf({ kind, type, read: (from, key, otherwise = 0) => from.number(key, otherwise) });
+function createNumberFactory(kind: SettingKind, type: string): SettingFactory<number, number> {
+  return createSettingFactory({ kind, type, read: (from, key, fallback = 0) => from.number(key, fallback) });
 }
 
-export const text: Make<string, string> = settingOf({ kind: STRING, type: "text", read: (from, key, otherwise) => from.string(key, otherwise) });
-export const bool: Make<boolean, boolean> = settingOf({ kind: BOOL, type: "true or false", read: (from, key, otherwise) => from.bool(key, otherwise) });
-export const int = numberOf(INT, "whole number");
-export const uint = numberOf(UINT, "whole number");
-export const uint32 = numberOf(UINT32, "whole number");
-export const uint64 = numberOf(UINT64, "whole number");
-export const float = numberOf(FLOAT, "number");
-/** A text such as `1m30s`; milliseconds in the program. */
-export const duration: Make<number, string> = settingOf({
+export const text: SettingFactory<string, string> = createSettingFactory({ kind: STRING, type: "text", read: (from, key, fallback) => from.string(key, fallback) });
+export const bool: SettingFactory<boolean, boolean> = createSettingFactory({ kind: BOOL, type: "true or false", read: (from, key, fallback) => from.bool(key, fallback) });
+export const int = createNumberFactory(INT, "integer");
+export const uint = createNumberFactory(UINT, "integer");
+export const uint32 = createNumberFactory(UINT32, "integer");
+export const uint64 = createNumberFactory(UINT64, "integer");
+export const float = createNumberFactory(FLOAT, "number");
+/** Defines a duration setting such as `1m30s`, which is parsed to milliseconds. */
+export const duration: SettingFactory<number, string> = createSettingFactory({
   kind: STRING,
   type: "duration",
-  read: (from, key, otherwise = "0s") => from.duration(key, durationToMs(parseDuration(otherwise))),
+  read: (from, key, fallback = "0s") => from.duration(key, durationToMs(parseDuration(fallback))),
   show: formatDurationMs,
 });
-export const texts: Make<readonly string[], readonly string[]> = settingOf({ kind: STRINGS, type: "list of texts", read: (from, key) => from.strings(key) });
-export const textMap: Make<Readonly<Record<string, string>>, Definition> = settingOf({
+export const texts: SettingFactory<readonly string[], readonly string[]> = createSettingFactory({ kind: STRINGS, type: "list of strings", read: (from, key) => from.strings(key) });
+export const textMap: SettingFactory<Readonly<Record<string, string>>, Definition> = createSettingFactory({
   kind: STRING_MAP,
-  type: "texts by name",
+  type: "map of strings",
   read: (from, key) => from.stringMap(key),
 });
 
-/** One object of these keys, or with `list` several of them; without keys any object. It is given as it was written. */
+/**
+ * Defines a setting that holds an object or, with `list`, several. `of` restricts the allowed keys.
+ * Values are returned as written.
+ */
 export function definitions(
   key: string,
   about: string,
-  options: SettingOptions<Definition> & { readonly of?: () => Keys; readonly list?: true } = {},
+  options: SettingOptions<Definition> & { readonly of?: () => KeySchema; readonly list?: true } = {},
 ): SettingEntry<readonly Definition[]> {
   const { of, list = false, ...others } = options;
   const one = of === undefined ? OPAQUE_MAP : object(of);
-  return settingOf<readonly Definition[], Definition>({ kind: list ? listOf(one) : one, type: list ? "list" : "object", read: (from, at) => from.trees(at) })(
+  return createSettingFactory<readonly Definition[], Definition>({ kind: list ? listOf(one) : one, type: list ? "list" : "object", read: (from, at) => from.trees(at) })(
     key,
     about,
     others,

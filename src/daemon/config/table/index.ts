@@ -54,11 +54,12 @@ const NAMED = [
 ];
 
 /**
- * Every setting: those of Consul 1.8.7, asked of it one by one, and our own. Parsing, defaults, flags, `validate`, the warnings at the start, reload,
- * `agent/self` and `docs/configuration.md` all go by this table.
+ * All settings: those of Consul 1.8.7, each verified against it, and Kvorum's own. This table
+ * drives parsing, defaults, flags, `validate`, startup warnings, reload, `agent/self` and
+ * `docs/configuration.md`.
  */
-export const SETTINGS: readonly SettingEntry[] = NAMED.flatMap((entry) => (entry.formerly === undefined ? [entry] : [entry, olderName(entry, entry.formerly)]));
+export const SETTINGS: readonly SettingEntry[] = NAMED.flatMap((entry) => (entry.formerly === undefined ? [entry] : [entry, createLegacyEntry(entry, entry.formerly)]));
 
-function olderName({ key, kind, type, effect, read, show }: SettingEntry, formerly: string): SettingEntry {
-  return { key: formerly, about: `Older name of \`${key}\`.`, kind, type, read, show, ...(effect === undefined ? {} : { effect }) };
+function createLegacyEntry({ key, kind, type, effect, read, show }: SettingEntry, formerly: string): SettingEntry {
+  return { key: formerly, about: `Legacy name for \`${key}\`.`, kind, type, read, show, ...(effect === undefined ? {} : { effect }) };
 }

@@ -13,7 +13,7 @@ export const LOG = {
     flag: "log-rotate-duration",
     shown: "Logging.LogRotateDuration",
   }),
-  rotateMaxFiles: int("log_rotate_max_files", "Number of old log files to keep; 0: all, -1: none.", {
+  rotateMaxFiles: int("log_rotate_max_files", "Number of rotated log files to keep: 0 keeps all, and -1 keeps none.", {
     flag: "log-rotate-max-files",
     shown: "Logging.LogRotateMaxFiles",
   }),
@@ -22,26 +22,26 @@ export const LOG = {
 };
 
 export const TELEMETRY = {
-  disableHostname: bool("telemetry.disable_hostname", "Leaves the host name out of the names of metrics.", { shown: "Telemetry.DisableHostname" }),
-  metricsPrefix: text("telemetry.metrics_prefix", "What the names of metrics begin with.", { default: "consul", shown: "Telemetry.MetricsPrefix" }),
-  prometheusRetentionMs: duration("telemetry.prometheus_retention_time", "Not needed: metrics are there for Prometheus in any case.", {
+  disableHostname: bool("telemetry.disable_hostname", "Omits the host name from metric names.", { shown: "Telemetry.DisableHostname" }),
+  metricsPrefix: text("telemetry.metrics_prefix", "Prefix for all metric names.", { default: "consul", shown: "Telemetry.MetricsPrefix" }),
+  prometheusRetentionMs: duration("telemetry.prometheus_retention_time", "Accepted for compatibility. Prometheus metrics are always available.", {
     shown: "Telemetry.PrometheusRetentionTime",
   }),
-  filterDefault: bool("telemetry.filter_default", "Whether metrics are shown that no rule of `prefix_filter` names.", {
+  filterDefault: bool("telemetry.filter_default", "Whether to report metrics that match no `prefix_filter` rule.", {
     default: true,
     reloads: true,
     shown: "Telemetry.FilterDefault",
   }),
-  prefixFilter: texts("telemetry.prefix_filter", "Beginnings of names, `+` before those to show and `-` before those to leave out.", { reloads: true }),
-  statsdAddress: text("telemetry.statsd_address", "Where metrics are sent as to StatsD, `host:port`.", { shown: "Telemetry.StatsdAddr" }),
-  statsiteAddress: text("telemetry.statsite_address", "Where metrics are sent as to statsite, `host:port`.", { shown: "Telemetry.StatsiteAddr" }),
-  dogstatsdAddress: text("telemetry.dogstatsd_addr", "Where metrics are sent as to DogStatsD, `host:port`.", { shown: "Telemetry.DogstatsdAddr" }),
-  dogstatsdTags: texts("telemetry.dogstatsd_tags", "Tags that go along, `name:value`.", { shown: "Telemetry.DogstatsdTags" }),
+  prefixFilter: texts("telemetry.prefix_filter", "Metric name prefixes to allow (starting with `+`) or block (starting with `-`).", { reloads: true }),
+  statsdAddress: text("telemetry.statsd_address", "Address (`host:port`) of a StatsD server to send metrics to.", { shown: "Telemetry.StatsdAddr" }),
+  statsiteAddress: text("telemetry.statsite_address", "Address (`host:port`) of a statsite server to send metrics to.", { shown: "Telemetry.StatsiteAddr" }),
+  dogstatsdAddress: text("telemetry.dogstatsd_addr", "Address (`host:port`) of a DogStatsD server to send metrics to.", { shown: "Telemetry.DogstatsdAddr" }),
+  dogstatsdTags: texts("telemetry.dogstatsd_tags", "Tags (`name:value`) to add to all DogStatsD metrics.", { shown: "Telemetry.DogstatsdTags" }),
 };
 
-/** Becomes a level of the log. */
+/** Settings that are converted before they are stored in `LogSettings`. */
 export const LOG_OTHERS: readonly SettingEntry[] = [
-  text("log_level", "Lowest level that is logged: trace, debug, info, warn or err.", {
+  text("log_level", "Minimum log level: trace, debug, info, warn or err.", {
     default: "INFO",
     inDev: "DEBUG",
     flag: "log-level",

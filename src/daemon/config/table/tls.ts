@@ -1,15 +1,15 @@
 import { bool, type SettingEntry, text } from "./entry.ts";
 
 export const TLS = {
-  certFile: text("cert_file", "Certificate of HTTPS, and of TLS between agents.", { reloads: true, shown: "CertFile" }),
-  keyFile: text("key_file", "Key of `cert_file`.", { reloads: true, shown: "KeyFile", secret: true }),
-  caFile: text("ca_file", "Certificate authorities to trust: a file in PEM form.", { reloads: true, shown: "CAFile" }),
-  caPath: text("ca_path", "Certificate authorities to trust: a folder of such files.", { reloads: true, shown: "CAPath" }),
-  verifyIncoming: bool("verify_incoming_rpc", "Other agents must use TLS and show certificates of `ca_file` or `ca_path`.", {
+  certFile: text("cert_file", "Certificate file for HTTPS and for TLS between agents.", { reloads: true, shown: "CertFile" }),
+  keyFile: text("key_file", "Private key file for `cert_file`.", { reloads: true, shown: "KeyFile", secret: true }),
+  caFile: text("ca_file", "PEM file of trusted CA certificates.", { reloads: true, shown: "CAFile" }),
+  caPath: text("ca_path", "Directory of PEM files with trusted CA certificates.", { reloads: true, shown: "CAPath" }),
+  verifyIncoming: bool("verify_incoming_rpc", "Requires incoming connections from other agents to use TLS with a certificate signed by a CA in `ca_file` or `ca_path`.", {
     reloads: true,
     shown: "VerifyIncomingRPC",
   }),
-  verifyOutgoing: bool("verify_outgoing", "Other agents are called by TLS alone, and must show certificates of `ca_file` or `ca_path`.", {
+  verifyOutgoing: bool("verify_outgoing", "Requires TLS for outgoing connections to other agents, and verifies their certificates against `ca_file` or `ca_path`.", {
     reloads: true,
     shown: "VerifyOutgoing",
   }),
@@ -17,11 +17,11 @@ export const TLS = {
     reloads: true,
     shown: "VerifyServerHostname",
   }),
-  autoEncrypt: bool("auto_encrypt.tls", "A client gets its certificate from the servers.", { shown: "AutoEncryptTLS" }),
-  givesCertificates: bool("auto_encrypt.allow_tls", "A server gives certificates to clients that have none.", { reloads: true, shown: "AutoEncryptAllowTLS" }),
-  preferOurCiphers: bool("tls_prefer_server_cipher_suites", "The server chooses the cipher.", { reloads: true, shown: "TLSPreferServerCipherSuites" }),
-  forChecks: bool("enable_agent_tls_for_checks", "Checks by HTTPS and gRPC use `ca_file`, `cert_file` and `key_file`.", { shown: "EnableAgentTLSForChecks" }),
-  serverName: text("server_name", "Name that checks by TLS expect in certificates.", { shown: "ServerName" }),
+  autoEncrypt: bool("auto_encrypt.tls", "Makes a client agent request its certificate from the servers.", { shown: "AutoEncryptTLS" }),
+  givesCertificates: bool("auto_encrypt.allow_tls", "Allows this server to issue certificates to client agents that have none.", { reloads: true, shown: "AutoEncryptAllowTLS" }),
+  preferOurCiphers: bool("tls_prefer_server_cipher_suites", "Prefers the server's cipher suite order to the client's.", { reloads: true, shown: "TLSPreferServerCipherSuites" }),
+  forChecks: bool("enable_agent_tls_for_checks", "Uses `ca_file`, `cert_file` and `key_file` for HTTPS and gRPC health checks.", { shown: "EnableAgentTLSForChecks" }),
+  serverName: text("server_name", "Server name that health checks over TLS expect in certificates.", { shown: "ServerName" }),
 };
 
 /** Returns the settings that `tls.<section>` accepts for every interface. */
@@ -33,16 +33,16 @@ function interfaceSettings(section: string, name: string, options: { readonly re
   ];
 }
 
-/** Those that become something else: `TlsSettings`. */
+/** Settings that are converted before they are stored in `TlsSettings`. */
 export const TLS_OTHERS: readonly SettingEntry[] = [
-  bool("verify_incoming", "`verify_incoming_https` and `verify_incoming_rpc` in one.", { reloads: true, shown: "VerifyIncoming" }),
-  text("tls_min_version", "Oldest version of TLS that is spoken: tls10, tls11, tls12 or tls13.", {
+  bool("verify_incoming", "Enables both `verify_incoming_https` and `verify_incoming_rpc`.", { reloads: true, shown: "VerifyIncoming" }),
+  text("tls_min_version", "Minimum TLS version: tls10, tls11, tls12 or tls13.", {
     default: "tls12",
     reloads: true,
     shown: "TLSMinVersion",
   }),
-  text("tls_cipher_suites", "Ciphers of TLS 1.2, commas between, in Go's names.", { reloads: true }),
-  bool("verify_incoming_https", "HTTPS clients must show certificates of `ca_file` or `ca_path`.", { reloads: true, shown: "VerifyIncomingHTTPS" }),
+  text("tls_cipher_suites", "Comma-separated list of TLS 1.2 cipher suites, using Go's names.", { reloads: true }),
+  bool("verify_incoming_https", "Requires HTTPS clients to present a certificate signed by a CA in `ca_file` or `ca_path`.", { reloads: true, shown: "VerifyIncomingHTTPS" }),
   ...interfaceSettings("https", "the HTTPS API", { reloads: true }),
   bool("tls.https.verify_outgoing", "Accepted for compatibility: the agent never calls its own API over HTTPS.", { effect: "none" }),
   ...interfaceSettings("internal_rpc", "connections between agents", { reloads: true }),

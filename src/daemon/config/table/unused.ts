@@ -1,13 +1,16 @@
 import { keys } from "../schema/kinds.ts";
 import { bool, definitions, duration, float, int, type SettingEntry, text, texts } from "./entry.ts";
 
-/** What Consul 1.8.7 reads and nothing here uses: its service mesh, its Enterprise edition, Circonus, replication of access rules. */
+/**
+ * Consul 1.8.7 settings that are accepted but ignored: service mesh, Enterprise features, Circonus
+ * and legacy ACL replication.
+ */
 export const UNUSED: readonly SettingEntry[] = [
   bool("acl.msp_disable_bootstrap", "", { effect: "enterprise" }),
   duration("acl.policy_ttl", "", { default: "30s", shown: "ACLPolicyTTL", effect: "none" }),
   duration("acl.role_ttl", "", { shown: "ACLRoleTTL", effect: "none" }),
   text("acl.disabled_ttl", "", { default: "2m0s", shown: "ACLDisabledTTL", effect: "none" }),
-  definitions("acl.tokens.managed_service_provider", "Belongs to Consul Enterprise.", {
+  definitions("acl.tokens.managed_service_provider", "Consul Enterprise only.", {
     of: () => keys({ string: "accessor_id secret_id" }),
     list: true,
     effect: "enterprise",
@@ -46,8 +49,8 @@ export const UNUSED: readonly SettingEntry[] = [
   text("telemetry.circonus_submission_interval", "", { shown: "Telemetry.CirconusSubmissionInterval", effect: "none" }),
   text("telemetry.circonus_submission_url", "", { shown: "Telemetry.CirconusSubmissionURL", effect: "none" }),
   bool("dns_config.prefer_namespace", "", { reloads: true, effect: "enterprise" }),
-  bool("non_voting_server", "Non-voting servers belong to Consul Enterprise.", { flag: "non-voting-server", shown: "NonVotingServer", effect: "enterprise" }),
-  text("segment", "Network segments belong to Consul Enterprise.", { flag: "segment", shown: "SegmentName", effect: "enterprise" }),
+  bool("non_voting_server", "Non-voting servers are a Consul Enterprise feature.", { flag: "non-voting-server", shown: "NonVotingServer", effect: "enterprise" }),
+  text("segment", "Network segments are a Consul Enterprise feature.", { flag: "segment", shown: "SegmentName", effect: "enterprise" }),
   definitions("segments", "", { of: () => keys({ string: "advertise bind name", int: "port", bool: "rpc_listener" }), list: true, effect: "none" }),
   int("segment_limit", "", { default: 64, shown: "SegmentLimit", effect: "none" }),
   int("segment_name_limit", "", { default: 64, shown: "SegmentNameLimit", effect: "none" }),

@@ -1,4 +1,4 @@
-import type { AccessPort } from "../../../api/consul/index.ts";
+import type { AgentAclService } from "../../../api/consul/index.ts";
 import { type Clock, pause } from "../../../lib/platform/index.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
 import { ALLOW_ALL, type Authorizer, createAuthorizer, createAuthorizerFromGrants, DENY_ALL, withDenialDetail } from "../../../model/acl/index.ts";
@@ -31,7 +31,7 @@ export interface AgentAccessOptions {
  * Resolves ACL tokens for this agent. Caches the servers' responses and applies the down policy
  * when no server is reachable.
  */
-export class AgentAccess implements AccessPort, HostAccess {
+export class AgentAccess implements AgentAclService, HostAccess {
   readonly #options: AgentAccessOptions;
   readonly #cache = new Map<string, CachedToken>();
   readonly #master: Authorizer;
@@ -112,15 +112,15 @@ export class AgentAccess implements AccessPort, HostAccess {
     const { tokens, clock } = this.#options;
     const token = tokens.forRequests || tokens.forAgent;
     const cached = this.#cache.get(token);
-    const answered = new AbortController();
+    const resolved = new AbortController();
     try {
-      const timeout = pause(clock, OWN_TOKEN_WAIT_MS, answered.signal).then(() => this.#applyDownPolicy(cached, this.#ownTokenFallback));
+      const timeout = pause(clock, OWN_TOKEN_WAIT_MS, resolved.signal).then(() => this.#applyDownPolicy(cached, this.#ownTokenFallback));
       return await Promise.race([this.authorizer(token), timeout]);
     } catch (error) {
       if (!(error instanceof KvorumError)) throw error;
       return this.#ownTokenFallback;
     } finally {
-      answered.abort();
+      resolved.abort();
     }
   }
 

@@ -1,4 +1,4 @@
-import type { Backend, MethodName, RequestOf } from "../../../model/index.ts";
+import type { Backend, MethodName, MethodRequest } from "../../../model/index.ts";
 import type { RuntimeConfig } from "../../config/index.ts";
 import { AgentTokenStore } from "./tokens.ts";
 
@@ -11,7 +11,7 @@ export function withToken(backend: Backend, token: () => string): Backend {
   };
 }
 
-export function applyDefaultToken<R extends RequestOf<MethodName> | { readonly options: { readonly token: string } }>(request: R, token: string): R {
+export function applyDefaultToken<R extends MethodRequest<MethodName> | { readonly options: { readonly token: string } }>(request: R, token: string): R {
   if (token === "" || !("options" in request) || request.options.token !== "") return request;
   return { ...request, options: { ...request.options, token } };
 }

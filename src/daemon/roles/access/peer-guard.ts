@@ -2,8 +2,8 @@ import type { PeerGuard, Rpc, RpcPeer } from "../../../cluster/rpc/index.ts";
 import { BACKDATED_MS } from "../../../lib/pki/index.ts";
 import { unreachable } from "../../../lib/util/assert.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { promised, type Soon } from "../../../lib/util/later.ts";
-import { type Backend, type ClusterRow, type MethodName, NO_ASSIGNMENTS, type RequestOf, type ResponseOf } from "../../../model/index.ts";
+import { toAwaitable, type MaybeAsync } from "../../../lib/util/later.ts";
+import { type Backend, type ClusterRow, type MethodName, NO_ASSIGNMENTS, type MethodRequest, type MethodResponse } from "../../../model/index.ts";
 import { type StateStore, WatchSet } from "../../../server/state/index.ts";
 import { admin, PEER_RULES, type PeerRule } from "./peer-rules.ts";
 import { fetchRestricted } from "./restriction.ts";
@@ -53,10 +53,10 @@ class SwarmPeerGuard implements PeerGuard {
     return {
       call: (method, request, onCancel) => {
         const notice = this.getRevocation(peer) === "revoked" ? this.#removalNotice(method) : undefined;
-        if (notice !== undefined) return notice as ResponseOf<typeof method>;
+        if (notice !== undefined) return notice as MethodResponse<typeof method>;
         // The leader rejects the admission of a removed node itself, and its state is current.
         if (method !== "Swarm.Admit") this.#rejectRemoved(peer);
-        const rule: (request: RequestOf<typeof method>) => PeerRule = PEER_RULES[method];
+        const rule: (request: MethodRequest<typeof method>) => PeerRule = PEER_RULES[method];
         return this.#enforce(rule(request), { backend, peer }, () => backend.call(method, request, onCancel));
       },
       saveSnapshot: (request) => this.#enforceOnStream({ backend, peer }, () => backend.saveSnapshot(request)),
@@ -86,7 +86,7 @@ class SwarmPeerGuard implements PeerGuard {
   }
 
   /** Returns the response that reports its removal to a node, for the two methods that have one. */
-  #removalNotice(method: MethodName): ResponseOf<"Swarm.Report" | "Swarm.Assignments"> | undefined {
+  #removalNotice(method: MethodName): MethodResponse<"Swarm.Report" | "Swarm.Assignments"> | undefined {
     if (method === "Swarm.Report") return { known: false };
     if (method !== "Swarm.Assignments") return undefined;
     return { value: NO_ASSIGNMENTS, meta: { index: this.#options.state.lastIndex, lastContactMs: 0, knownLeader: true } };
@@ -94,11 +94,11 @@ class SwarmPeerGuard implements PeerGuard {
 
   async #enforceOnStream<T>(caller: Caller, run: () => Promise<T>): Promise<T> {
     this.#rejectRemoved(caller.peer);
-    return promised(this.#enforce(admin(), caller, run));
+    return toAwaitable(this.#enforce(admin(), caller, run));
   }
 
   /** Calls `run` if the rule allows it, and throws or rejects otherwise. */
-  #enforce<T>(rule: PeerRule, { backend, peer }: Caller, run: () => Soon<T>): Soon<T> {
+  #enforce<T>(rule: PeerRule, { backend, peer }: Caller, run: () => MaybeAsync<T>): MaybeAsync<T> {
     if (rule.kind === "open") return run();
     const isCertified = this.#options.usesSwarmCertificates();
     if (!isCertified && this.#cluster?.restricted !== true) return run();
@@ -128,10 +128,10 @@ class SwarmPeerGuard implements PeerGuard {
     if (node.agentId !== agentId || (tasks.get(taskId)?.nodeId ?? nodeId) !== nodeId) throw otherNodeError();
   }
 
-  async #unlessRestricted<T>(backend: Backend, run: () => Soon<T>): Promise<T> {
+  async #unlessRestricted<T>(backend: Backend, run: () => MaybeAsync<T>): Promise<T> {
     const isRestricted = this.#cluster?.restricted === true || ((await fetchRestricted(backend)) ?? this.#cluster === undefined);
     if (isRestricted) throw new KvorumError("permission-denied", NOT_A_MANAGER);
-    return promised(run());
+    return toAwaitable(run());
   }
 }
 

@@ -1,4 +1,4 @@
-import { type EngineRequest, type MethodName, REMOTE_EXEC_EVENT, type RequestOf, USER_EVENT_PREFIX } from "../../../model/index.ts";
+import { type EngineRequest, type MethodName, REMOTE_EXEC_EVENT, type MethodRequest, USER_EVENT_PREFIX } from "../../../model/index.ts";
 
 /** What a server requires of a worker that calls a method. ACLs apply in addition. */
 export type PeerRule =
@@ -24,7 +24,7 @@ const ownNode = ({ nodeId }: { readonly nodeId: string }): PeerRule => ({ kind: 
 const ownOrUnknownNode = ({ nodeId }: { readonly nodeId: string }): PeerRule => ({ kind: "node", nodeId, allowsUnknown: true });
 
 /** The rule for every method. A method without an entry does not compile. */
-export const PEER_RULES: { readonly [M in MethodName]: (request: RequestOf<M>) => PeerRule } = {
+export const PEER_RULES: { readonly [M in MethodName]: (request: MethodRequest<M>) => PeerRule } = {
   "KV.Apply": open,
   "KV.Get": open,
   "KV.List": open,

@@ -5,7 +5,10 @@ export interface HostPort {
   readonly port: number;
 }
 
-/** Parts of `10.0.0.1:8300` or `[::1]:8300`. Throws `bad-request` for anything else; names are let through, as they may resolve. */
+/**
+ * Parses `10.0.0.1:8300` or `[::1]:8300`. Also accepts host names. Throws `bad-request` for any
+ * other format.
+ */
 export function parseAddress(address: string): HostPort {
   const match = /^(?:\[([^\]]+)\]|([^:]*)):(\d{1,5})$/.exec(address);
   const host = match?.[1] ?? match?.[2];

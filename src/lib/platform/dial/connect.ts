@@ -1,18 +1,18 @@
 import { connect, isIPv6, type Socket, type SocketConstructorOpts, type TcpSocketConnectOpts } from "node:net";
 import { CONNECT_FALLBACK_MS, CONNECT_SHARE_MIN_MS } from "./limits.ts";
-import { systemNames } from "./names/look-up.ts";
+import { systemResolver } from "./names/resolver.ts";
 import { Timer } from "./timer.ts";
 
 export interface ConnectOptions {
-  /** For the whole: looking the name up, and every address. */
+  /** Total timeout, covering the DNS lookup and all addresses. */
   readonly timeoutMs: number;
-  /** Gives it up, as long as there is no connection. */
+  /** Cancels the attempt. Has no effect once connected. */
   readonly signal?: AbortSignal | undefined;
   readonly socket?: SocketConstructorOpts & Omit<Partial<TcpSocketConnectOpts>, "host" | "port">;
 }
 
-/** No connection in the time given. */
-class ConnectTimeout extends Error {
+/** The connection attempt timed out. */
+class ConnectTimeoutError extends Error {
   readonly code = "ETIMEDOUT";
   readonly address: string;
   readonly port: number;
@@ -25,23 +25,24 @@ class ConnectTimeout extends Error {
 }
 
 /**
- * Connects by TCP to whichever address of a name takes it, in Go's manner: one after the other, each with its share of the time, and a moment later the other
- * family besides (RFC 8305). Node itself gives each address a quarter of a second. Rejects with what the first one said.
+ * Connects to a host over TCP as Go does: tries its addresses in order, each with a share of the
+ * timeout, and races the other address family after a short delay (RFC 8305). Node's own
+ * implementation allows only 250 ms per address. Rejects with the first address's error.
  */
 export async function connectTo(host: string, port: number, { timeoutMs, signal, socket }: ConnectOptions): Promise<Socket> {
   const deadline = performance.now() + timeoutMs;
   const end = new AbortController();
-  const giveUp = (): void => end.abort(signal?.reason);
-  const timer = new Timer(timeoutMs, () => end.abort(new ConnectTimeout(host, port, timeoutMs)));
-  signal?.addEventListener("abort", giveUp, { once: true });
-  if (signal?.aborted === true) giveUp();
+  const onAbort = (): void => end.abort(signal?.reason);
+  const timer = new Timer(timeoutMs, () => end.abort(new ConnectTimeoutError(host, port, timeoutMs)));
+  signal?.addEventListener("abort", onAbort, { once: true });
+  if (signal?.aborted === true) onAbort();
   try {
-    return await connectToAny(await systemNames.lookUp(host, end.signal), port, { deadline, signal: end.signal, socket });
+    return await connectToAny(await systemResolver.lookUp(host, end.signal), port, { deadline, signal: end.signal, socket });
   } catch (error) {
     throw signal?.aborted === true ? signal.reason : error;
   } finally {
     timer[Symbol.dispose]();
-    signal?.removeEventListener("abort", giveUp);
+    signal?.removeEventListener("abort", onAbort);
   }
 }
 
@@ -51,12 +52,12 @@ interface Attempt {
   readonly socket: ConnectOptions["socket"];
 }
 
-/** The same for addresses. */
+/** Like `connectTo`, for addresses that are already resolved. */
 export function connectToAny(addresses: readonly string[], port: number, attempt: Attempt): Promise<Socket> {
-  const isSix = isIPv6(addresses[0] ?? "");
-  const preferred = addresses.filter((address) => isIPv6(address) === isSix);
-  const others = addresses.filter((address) => isIPv6(address) !== isSix);
-  if (others.length === 0) return inTurn(preferred, port, attempt);
+  const prefersV6 = isIPv6(addresses[0] ?? "");
+  const preferred = addresses.filter((address) => isIPv6(address) === prefersV6);
+  const others = addresses.filter((address) => isIPv6(address) !== prefersV6);
+  if (others.length === 0) return connectSequentially(preferred, port, attempt);
   return new Promise((resolve, reject) => {
     const race = new AbortController();
     const stop = (): void => race.abort(attempt.signal.reason);
@@ -70,24 +71,25 @@ export function connectToAny(addresses: readonly string[], port: number, attempt
     };
     let second: Promise<void> | undefined;
     const tryOthers = (): Promise<void> => {
-      second ??= inTurn(others, port, racing).then(won);
+      second ??= connectSequentially(others, port, racing).then(won);
       return second;
     };
-    const timer = new Timer(CONNECT_FALLBACK_MS, () => void tryOthers().catch(() => undefined)); // its failure counts when the first has failed too
-    inTurn(preferred, port, racing)
-      .then(won, (fault: unknown) => tryOthers().catch(() => reject(fault)))
+    // A failure only matters if the preferred family also fails.
+    const timer = new Timer(CONNECT_FALLBACK_MS, () => void tryOthers().catch(() => undefined));
+    connectSequentially(preferred, port, racing)
+      .then(won, (firstError: unknown) => tryOthers().catch(() => reject(firstError)))
       .finally(() => timer[Symbol.dispose]())
       .catch(reject);
   });
 }
 
-async function inTurn(addresses: readonly string[], port: number, attempt: Attempt): Promise<Socket> {
+async function connectSequentially(addresses: readonly string[], port: number, attempt: Attempt): Promise<Socket> {
   let first: unknown;
   for (const [at, address] of addresses.entries()) {
     const leftMs = attempt.deadline - performance.now();
     const shareMs = Math.max(leftMs / (addresses.length - at), Math.min(leftMs, CONNECT_SHARE_MIN_MS));
     try {
-      return await toOne(address, port, shareMs, attempt);
+      return await connectToAddress(address, port, shareMs, attempt);
     } catch (error) {
       first ??= error;
       if (attempt.signal.aborted) break;
@@ -96,7 +98,7 @@ async function inTurn(addresses: readonly string[], port: number, attempt: Attem
   throw first;
 }
 
-function toOne(host: string, port: number, ms: number, { signal, socket: options }: Attempt): Promise<Socket> {
+function connectToAddress(host: string, port: number, ms: number, { signal, socket: options }: Attempt): Promise<Socket> {
   return new Promise((resolve, reject) => {
     const socket = connect({ ...options, host, port });
     const settle = (): void => {
@@ -106,7 +108,8 @@ function toOne(host: string, port: number, ms: number, { signal, socket: options
     };
     const failed = (error: unknown): void => {
       settle();
-      socket.on("error", () => undefined); // one that was given up may fail once more; that was reported already
+      // A destroyed socket can emit a second error. The first was already reported.
+      socket.on("error", () => undefined);
       socket.destroy();
       reject(error);
     };
@@ -115,7 +118,7 @@ function toOne(host: string, port: number, ms: number, { signal, socket: options
       resolve(socket);
     };
     const stop = (): void => failed(signal.reason ?? new Error("given up"));
-    const timer = new Timer(ms, () => failed(new ConnectTimeout(host, port, ms)));
+    const timer = new Timer(ms, () => failed(new ConnectTimeoutError(host, port, ms)));
     socket.once("connect", connected).once("error", failed);
     signal.addEventListener("abort", stop, { once: true });
     if (signal.aborted) stop();

@@ -2,19 +2,22 @@ import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { formatAddress } from "./address.ts";
 import { connectTo } from "./connect.ts";
-import { dialFault } from "./go-faults.ts";
-import { DialFault, type DialLimits, type DialTarget, type TlsDialTarget } from "./target.ts";
+import { describeDialError } from "./go-errors.ts";
+import { DialError, type DialLimits, type DialTarget, type TlsDialTarget } from "./target.ts";
 
-/** Connects by TCP. Rejects with `DialFault`. */
+/** Connects over TCP. Rejects with `DialError`. */
 export async function dial({ host, port }: DialTarget, limits: DialLimits): Promise<Socket> {
   try {
     return await connectTo(host === "" ? "localhost" : host, port, limits);
   } catch (error) {
-    throw new DialFault("dial", dialFault(error, formatAddress(host, port)), error);
+    throw new DialError("dial", describeDialError(error, formatAddress(host, port)), error);
   }
 }
 
-/** The same, and agrees on TLS. Node's TLS is read for the first such connection: most commands ask an agent on the same machine and start sooner without. */
+/**
+ * Connects over TCP and performs a TLS handshake. Loads the TLS module lazily, because most
+ * commands talk to a local agent and start faster without it.
+ */
 export async function dialSecure(target: TlsDialTarget, limits: DialLimits): Promise<TLSSocket> {
   const { secure } = await import("./secure.ts");
   return secure(await dial(target, limits), target, limits.signal);

@@ -1,12 +1,12 @@
 export { formatAddress, type HostPort, parseAddress } from "./address.ts";
-export { trustFault } from "./certificate-fault.ts";
+export { checkCertificateTrust } from "./certificate-errors.ts";
 export { type ConnectOptions, connectTo } from "./connect.ts";
 export { dial, dialSecure } from "./dial.ts";
 export { dialUrl, type UrlConnection } from "./dial-url.ts";
-export { codeOf, dialFault, handshakeFault, rootOf, tlsFault } from "./go-faults.ts";
-export { systemNames } from "./names/look-up.ts";
+export { getSystemErrorCode, describeDialError, describeHandshakeError, getRootCause, describeTlsError } from "./go-errors.ts";
+export { systemResolver } from "./names/resolver.ts";
 export { proxyCredentials, proxyFor } from "./proxy.ts";
-export { DialFault, type DialLimits, type TlsDialTarget } from "./target.ts";
+export { DialError, type DialLimits, type TlsDialTarget } from "./target.ts";
 export { createTimeoutSignal, Timer } from "./timer.ts";
 export type { TlsIdentity } from "./tls-identity.ts";
-export { anyStrength } from "./trust.ts";
+export { withSecurityLevelZero } from "./trust.ts";

@@ -1,13 +1,19 @@
-/** How often the files that say how names are looked up are looked at: Go's own number. */
+/** How often the resolver's configuration files are checked for changes. Same as Go. */
 export const NAME_FILES_CHECK_MS = 5_000;
-/** Servers and domains of resolv.conf that count, as for the system's own library (resolv.conf(5)). */
+/**
+ * Maximum numbers of name servers and search domains used from resolv.conf, as in libc
+ * (resolv.conf(5)).
+ */
 export const NAME_SERVERS_MAX = 3;
 export const NAME_SEARCH_MAX = 32;
 
-/** After so long without a connection the addresses of the other family are tried besides. RFC 8305 asks for 250 ms; Go's own number. */
+/**
+ * Delay before the other address family is tried in parallel. Same as Go; RFC 8305 recommends 250
+ * ms.
+ */
 export const CONNECT_FALLBACK_MS = 300;
-/** What each of several addresses has for itself at least, while there is as much time. Go's own number. */
+/** Minimum timeout per address, if that much time remains. Same as Go. */
 export const CONNECT_SHARE_MIN_MS = 2_000;
 
-/** The head of a proxy's answer to CONNECT, of which only the first line counts. */
+/** Maximum size of the headers in a proxy's CONNECT response. Only the status line is used. */
 export const PROXY_HEAD_MAX_BYTES = 64 * 1024;

@@ -1,46 +1,49 @@
 import { isIP, type Socket } from "node:net";
 import { connect as connectTls, type TLSSocket } from "node:tls";
-import { certificateFault } from "./certificate-fault.ts";
-import { handshakeFault } from "./go-faults.ts";
-import { DialFault, type TlsDialTarget } from "./target.ts";
-import { trustOf } from "./trust.ts";
+import { checkPeerCertificate } from "./certificate-errors.ts";
+import { describeHandshakeError } from "./go-errors.ts";
+import { DialError, type TlsDialTarget } from "./target.ts";
+import { getClientSecureContext } from "./trust.ts";
 
 /**
- * Agrees on TLS over a connection that is there. The other end has proved who it is, unless `skipVerify`, before anything can be written: in Go's order, time,
- * name, authority, so that of several faults the same one is told.
+ * Performs a TLS handshake on an open connection. Unless `skipVerify` is set, verifies the peer
+ * before anything can be written. Checks validity period, host name and CA in that order, so that
+ * it reports the same error as Go.
  */
 export async function secure(tcp: Socket, { host, identity, skipVerify, protocols }: TlsDialTarget, signal: AbortSignal): Promise<TLSSocket> {
   const name = identity?.serverName || host;
   const { localAddress, localPort, remoteAddress, remotePort } = tcp;
-  const over = { localAddress, localPort, remoteAddress, remotePort }; // a broken one forgets them
-  let broken: unknown;
+  // A closed socket no longer reports its endpoints.
+  const over = { localAddress, localPort, remoteAddress, remotePort };
+  let tcpError: unknown;
   tcp.once("error", (error) => {
-    broken = error; // of which TLS tells less
+    tcpError = error; // More specific than the error that TLS reports.
   });
-  const secureContext = await trustOf(identity);
+  const secureContext = await getClientSecureContext(identity);
   return new Promise((resolve, reject) => {
     const socket = connectTls({
       socket: tcp,
       host: name,
       ...(isIP(name) === 0 ? { servername: name } : {}),
-      rejectUnauthorized: false, // `certificateFault` below judges
+      rejectUnauthorized: false, // Verified by `checkPeerCertificate` below.
       ALPNProtocols: [...protocols],
       secureContext,
     });
-    const refuse = (fault: DialFault): void => {
+    const rejectWith = (failure: DialError): void => {
       signal.removeEventListener("abort", failed);
-      socket.off("error", failed).on("error", () => undefined); // it is given up: what else befalls it is of no interest
+      // Ignore further errors from the abandoned socket.
+      socket.off("error", failed).on("error", () => undefined);
       socket.destroy();
       tcp.destroy();
-      reject(fault);
+      reject(failure);
     };
-    const failed = (error: unknown): void => refuse(new DialFault("handshake", handshakeFault(broken ?? error, over), error));
+    const failed = (error: unknown): void => rejectWith(new DialError("handshake", describeHandshakeError(tcpError ?? error, over), error));
     signal.addEventListener("abort", failed, { once: true });
     if (signal.aborted) failed(signal.reason);
     socket.once("error", failed);
     socket.once("secureConnect", () => {
-      const fault = skipVerify ? undefined : certificateFault(socket, name);
-      if (fault !== undefined) return refuse(new DialFault("handshake", fault));
+      const failure = skipVerify ? undefined : checkPeerCertificate(socket, name);
+      if (failure !== undefined) return rejectWith(new DialError("handshake", failure));
       signal.removeEventListener("abort", failed);
       socket.off("error", failed);
       resolve(socket);

@@ -1,12 +1,12 @@
 import type { TlsIdentity } from "./tls-identity.ts";
 
-/** Why there is no connection, in Go's words. */
-export class DialFault extends Error {
-  override readonly name = "DialFault";
-  /** Whether it failed on the way there, or when TLS was to be agreed on. */
+/** A failed connection attempt. The message matches Go's. */
+export class DialError extends Error {
+  override readonly name = "DialError";
+  /** Whether the TCP connection or the TLS handshake failed. */
   readonly phase: "dial" | "handshake";
 
-  constructor(phase: DialFault["phase"], message: string, cause?: unknown) {
+  constructor(phase: DialError["phase"], message: string, cause?: unknown) {
     super(message, { cause });
     this.phase = phase;
   }
@@ -20,11 +20,11 @@ export interface DialTarget {
 export interface TlsDialTarget extends DialTarget {
   readonly identity: TlsIdentity | undefined;
   readonly skipVerify: boolean;
-  /** What is to be spoken, as of ALPN; empty: nothing is said of it. */
+  /** ALPN protocols to offer. An empty list disables ALPN. */
   readonly protocols: readonly string[];
 }
 
-/** How long it may take, and what gives it up. */
+/** Timeout and cancellation for a connection attempt. */
 export interface DialLimits {
   readonly timeoutMs: number;
   readonly signal: AbortSignal;

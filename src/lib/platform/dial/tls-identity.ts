@@ -1,11 +1,11 @@
-/** Whom a program asked by TLS is believed by, and what is shown to it. In PEM. */
+/** TLS client settings. Certificates and keys are in PEM format. */
 export interface TlsIdentity {
-  /** Authorities; those of the system when there are none. */
+  /** Trusted CA certificates. If empty, the system's CAs are used. */
   readonly authorities: readonly Uint8Array[];
-  /** Certificate and its key, for those who ask for one. */
+  /** Client certificate and key, presented if the server requests one. */
   readonly own: { readonly cert: Uint8Array; readonly key: Uint8Array } | undefined;
-  /** The name that the other's certificate must have; empty: the one it is asked by. */
+  /** The name that the server's certificate must match. If empty, the dialed host name is used. */
   readonly serverName: string;
-  /** The oldest version of TLS that will do; from 1.0 on when not given. */
+  /** Minimum TLS version. Defaults to TLS 1.0. */
   readonly minVersion?: "TLSv1" | "TLSv1.1" | "TLSv1.2" | "TLSv1.3";
 }

@@ -1,35 +1,38 @@
 import { constants } from "node:crypto";
 import { createSecureContext, DEFAULT_CIPHERS, type SecureContext } from "node:tls";
-import { systemAuthorities } from "./system-authorities.ts";
+import { loadSystemCas } from "./system-cas.ts";
 import type { TlsIdentity } from "./tls-identity.ts";
 
 /**
- * Go knows none of the rules that OpenSSL adds to what is set: level 0 lets TLS 1.0 and 1.1, short keys and old signatures through wherever they are not
- * ruled out by name (SSL_CTX_set_security_level(3)).
+ * Appends OpenSSL security level 0 to a cipher list, because Go has no such additional
+ * restrictions. This allows TLS 1.0 and 1.1, short keys and old signature algorithms unless they
+ * are explicitly excluded (SSL_CTX_set_security_level(3)).
  */
-export const anyStrength = (ciphers: string): string => `${ciphers === "" ? DEFAULT_CIPHERS : ciphers}:@SECLEVEL=0`;
+export const withSecurityLevelZero = (ciphers: string): string => `${ciphers === "" ? DEFAULT_CIPHERS : ciphers}:@SECLEVEL=0`;
 
-const NOBODY: TlsIdentity = { authorities: [], own: undefined, serverName: "" };
+const DEFAULT_IDENTITY: TlsIdentity = { authorities: [], own: undefined, serverName: "" };
 const contexts = new WeakMap<TlsIdentity, Promise<SecureContext>>();
 
 /**
- * Whom to believe and what to show, ready for use, and made once: to take in the system's authorities needs some ten milliseconds of the loop. Without an
- * identity versions from TLS 1.0 on are taken, as Consul's checks do.
+ * Returns the secure context for an identity. The result is cached, because loading the system CAs
+ * blocks the event loop for about 10 ms. The default identity accepts TLS 1.0 and later, as
+ * Consul's health checks do.
  */
-export function trustOf(identity: TlsIdentity = NOBODY): Promise<SecureContext> {
-  const made = contexts.get(identity) ?? contextOf(identity);
-  contexts.set(identity, made);
-  return made;
+export function getClientSecureContext(identity: TlsIdentity = DEFAULT_IDENTITY): Promise<SecureContext> {
+  const context = contexts.get(identity) ?? buildSecureContext(identity);
+  contexts.set(identity, context);
+  return context;
 }
 
-async function contextOf({ authorities, own, minVersion }: TlsIdentity): Promise<SecureContext> {
-  const believed = authorities.length > 0 ? authorities.map((each) => Buffer.from(each)) : await systemAuthorities();
+async function buildSecureContext({ authorities, own, minVersion }: TlsIdentity): Promise<SecureContext> {
+  const trustedCas = authorities.length > 0 ? authorities.map((each) => Buffer.from(each)) : await loadSystemCas();
   return createSecureContext({
-    ...(believed.length === 0 ? {} : { ca: [...believed] }), // without any, Node's own
+    ...(trustedCas.length === 0 ? {} : { ca: [...trustedCas] }), // Otherwise, use Node's bundled CAs.
     ...(own === undefined ? {} : { cert: Buffer.from(own.cert), key: Buffer.from(own.key) }),
     minVersion: minVersion ?? "TLSv1",
-    ciphers: anyStrength(""),
-    secureOptions: constants.SSL_OP_LEGACY_SERVER_CONNECT, // old servers cannot renegotiate safely, which nobody asks them to
-    allowPartialTrustChain: true, // whoever is named as an authority is believed, whether a root or not
+    ciphers: withSecurityLevelZero(""),
+    // Allow old servers without secure renegotiation. We never request renegotiation.
+    secureOptions: constants.SSL_OP_LEGACY_SERVER_CONNECT,
+    allowPartialTrustChain: true, // Trust every configured CA, including intermediates.
   });
 }

@@ -1,7 +1,7 @@
-/** The way to one program that receives metrics. */
+/** A transport to one metrics receiver. */
 export interface LineSender extends AsyncDisposable {
-  /** Whether there is a way now: without one nothing is asked of it, and what gathers meanwhile waits as far as there is room. */
+  /** Whether the transport can send. Until then, metrics are buffered up to a limit. */
   readonly ready: boolean;
-  /** False when the lines were dropped. Never waits. */
+  /** Sends lines without blocking. Returns false if they were dropped. */
   send(lines: readonly string[]): boolean;
 }

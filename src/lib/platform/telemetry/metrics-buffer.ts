@@ -1,19 +1,19 @@
 import { TELEMETRY_SAMPLES_MAX, TELEMETRY_SERIES_MAX } from "../limits.ts";
-import type { LineMaker } from "./lines.ts";
+import type { LineFormatter } from "./lines.ts";
 import type { TelemetrySeries, TelemetrySink } from "./sink.ts";
 
 /**
- * Gathers what is counted until it is sent: counters are summed up, of a gauge the last value stays, samples stay one by one, for their
- * receiver wants them so. What there is no room for is dropped and counted.
+ * Buffers metrics between flushes. Counters are summed, gauges keep their last value, and samples
+ * are stored individually, as receivers expect. Values beyond the limits are dropped and counted.
  */
 export class MetricsBuffer implements TelemetrySink {
-  readonly #lines: LineMaker;
+  readonly #lines: LineFormatter;
   readonly #counters = new Map<TelemetrySeries, number>();
   readonly #gauges = new Map<TelemetrySeries, number>();
   #samples: [TelemetrySeries, number][] = [];
   #dropped = 0;
 
-  constructor(lines: LineMaker) {
+  constructor(lines: LineFormatter) {
     this.#lines = lines;
   }
 
@@ -33,14 +33,14 @@ export class MetricsBuffer implements TelemetrySink {
     else this.#samples.push([series, value]);
   }
 
-  /** What was dropped since this was asked last. */
+  /** Returns the number of values dropped since the last call. */
   takeDropped(): number {
     const dropped = this.#dropped;
     this.#dropped = 0;
     return dropped;
   }
 
-  /** Everything gathered, as lines without their ends; nothing is left here. */
+  /** Empties the buffer and returns its content as lines without newlines. */
   take(): readonly string[] {
     const lines = [
       ...[...this.#counters].map(([series, sum]) => this.#lines.line(series, "c", sum)),

@@ -1,12 +1,18 @@
-import type { MetricLabels } from "../ports.ts";
+import type { MetricLabels } from "../interfaces.ts";
 
-/** What is counted: its name without prefix, and its labels. The same object each time for the same series. */
+/**
+ * Identifies a series by its unprefixed name and labels. The same series always uses the same
+ * object.
+ */
 export interface TelemetrySeries {
   readonly name: string;
   readonly labels: MetricLabels;
 }
 
-/** Hears of everything that is counted, at once. Must not throw, must not wait, must not hold more than it has room for. */
+/**
+ * Receives every recorded value synchronously. Implementations must not throw or block, and must
+ * bound their memory.
+ */
 export interface TelemetrySink {
   counter(series: TelemetrySeries, amount: number): void;
   gauge(series: TelemetrySeries, value: number): void;

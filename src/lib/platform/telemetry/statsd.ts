@@ -1,23 +1,26 @@
-import { messageOf } from "../../util/errors.ts";
+import { getErrorMessage } from "../../util/errors.ts";
 import { formatAddress, parseAddress } from "../dial/index.ts";
 import { TELEMETRY_DATAGRAM_BYTES, TELEMETRY_RETRY_MS } from "../limits.ts";
-import type { Clock, DatagramSocket, Logger, Network } from "../ports.ts";
+import type { Clock, DatagramSocket, Logger, Network } from "../interfaces.ts";
 import type { LineSender } from "./line-sender.ts";
 
-/** Sends lines by UDP, as many in a datagram as have room: nobody is asked whether they arrive. `telemetry.statsd_address`, `telemetry.dogstatsd_addr`. */
+/**
+ * Sends batched lines over UDP without delivery guarantees, for `telemetry.statsd_address` and
+ * `telemetry.dogstatsd_addr`.
+ */
 export class StatsdSender implements LineSender {
   readonly #address: string;
-  readonly #with: { readonly network: Network; readonly clock: Clock; readonly logger: Logger };
+  readonly #deps: { readonly network: Network; readonly clock: Clock; readonly logger: Logger };
   #open: { readonly socket: DatagramSocket; readonly to: { readonly host: string; readonly port: number } } | undefined;
   #opening = false;
   #closed = false;
-  #told = false;
+  #hasWarned = false;
   #retry: Disposable | undefined;
 
-  constructor(address: string, parts: { readonly network: Network; readonly clock: Clock; readonly logger: Logger }) {
+  constructor(address: string, deps: { readonly network: Network; readonly clock: Clock; readonly logger: Logger }) {
     this.#address = address;
-    this.#with = parts;
-    void this.#begin();
+    this.#deps = deps;
+    void this.#openSocket();
   }
 
   get ready(): boolean {
@@ -27,7 +30,7 @@ export class StatsdSender implements LineSender {
   send(lines: readonly string[]): boolean {
     if (this.#open === undefined) return false;
     const { socket, to } = this.#open;
-    for (const datagram of datagramsOf(lines)) socket.send(datagram, to);
+    for (const datagram of packDatagrams(lines)) socket.send(datagram, to);
     return true;
   }
 
@@ -37,11 +40,14 @@ export class StatsdSender implements LineSender {
     await this.#open?.socket[Symbol.asyncDispose]();
   }
 
-  /** A name is looked up once, when it is first known: the receiver of UDP does not move about. */
-  async #begin(): Promise<void> {
+  /**
+   * Resolves the receiver's address and opens the socket, retrying on failure. The address is not
+   * resolved again after that.
+   */
+  async #openSocket(): Promise<void> {
     if (this.#opening || this.#closed) return;
     this.#opening = true;
-    const { network, clock, logger } = this.#with;
+    const { network, clock, logger } = this.#deps;
     try {
       const { host, port } = parseAddress(this.#address);
       const [ip] = await network.resolve(host === "" ? "127.0.0.1" : host);
@@ -53,17 +59,17 @@ export class StatsdSender implements LineSender {
       if (this.#closed) await socket[Symbol.asyncDispose]();
       else this.#open = { socket, to: { host: ip, port } };
     } catch (error) {
-      if (!this.#told) logger.warn("Cannot send metrics: receiver is unreachable", { address: this.#address, error: messageOf(error) });
-      this.#told = true; // it may last
-      if (!this.#closed) this.#retry = clock.after(TELEMETRY_RETRY_MS, () => void this.#begin());
+      if (!this.#hasWarned) logger.warn("Cannot send metrics: receiver is unreachable", { address: this.#address, error: getErrorMessage(error) });
+      this.#hasWarned = true; // Warn only once, because the outage may be long.
+      if (!this.#closed) this.#retry = clock.after(TELEMETRY_RETRY_MS, () => void this.#openSocket());
     } finally {
       this.#opening = false;
     }
   }
 }
 
-/** Lines in as few datagrams as take them; a line that is too long for any is left out. */
-export function datagramsOf(lines: readonly string[]): readonly Buffer[] {
+/** Packs lines into as few datagrams as possible. Skips lines that do not fit in a datagram. */
+export function packDatagrams(lines: readonly string[]): readonly Buffer[] {
   const datagrams: Buffer[] = [];
   let text = "";
   let bytes = 0;

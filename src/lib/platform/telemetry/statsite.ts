@@ -1,20 +1,23 @@
-import { messageOf } from "../../util/errors.ts";
+import { getErrorMessage } from "../../util/errors.ts";
 import { TELEMETRY_BACKLOG_BYTES, TELEMETRY_CONNECT_MS, TELEMETRY_RETRY_MS } from "../limits.ts";
-import type { Clock, Connection, Logger, Network } from "../ports.ts";
+import type { Clock, Connection, Logger, Network } from "../interfaces.ts";
 import type { LineSender } from "./line-sender.ts";
 
-/** Sends lines by TCP and connects anew when the connection breaks. Lines are dropped while there is none, or its end does not read. `telemetry.statsite_address`. */
+/**
+ * Sends lines over TCP to `telemetry.statsite_address` and reconnects on failure. Drops lines while
+ * disconnected or while the receiver is not reading.
+ */
 export class StatsiteSender implements LineSender {
   readonly #address: string;
-  readonly #with: { readonly network: Network; readonly clock: Clock; readonly logger: Logger };
+  readonly #deps: { readonly network: Network; readonly clock: Clock; readonly logger: Logger };
   #connection: Connection | undefined;
   #closed = false;
-  #told = false;
+  #hasWarned = false;
   #retry: Disposable | undefined;
 
-  constructor(address: string, parts: { readonly network: Network; readonly clock: Clock; readonly logger: Logger }) {
+  constructor(address: string, deps: { readonly network: Network; readonly clock: Clock; readonly logger: Logger }) {
     this.#address = address;
-    this.#with = parts;
+    this.#deps = deps;
     void this.#connect();
   }
 
@@ -36,28 +39,28 @@ export class StatsiteSender implements LineSender {
   }
 
   async #connect(): Promise<void> {
-    const { network } = this.#with;
+    const { network } = this.#deps;
     try {
-      const connection = await network.connect(this.#address, () => ({ onData: () => undefined, onClose: (error) => this.#lost(error) }), TELEMETRY_CONNECT_MS);
-      this.#told = false;
+      const connection = await network.connect(this.#address, () => ({ onData: () => undefined, onClose: (error) => this.#onDisconnect(error) }), TELEMETRY_CONNECT_MS);
+      this.#hasWarned = false;
       if (this.#closed) connection.end();
       else this.#connection = connection;
     } catch (error) {
-      this.#lost(error);
+      this.#onDisconnect(error);
     }
   }
 
-  #lost(error: unknown): void {
-    const { clock, logger } = this.#with;
+  #onDisconnect(error: unknown): void {
+    const { clock, logger } = this.#deps;
     this.#connection = undefined;
     if (this.#closed) return;
-    // Once an outage: it may last.
-    if (!this.#told)
+    // Warn once per outage.
+    if (!this.#hasWarned)
       logger.warn("Cannot send metrics: receiver is unreachable", {
         address: this.#address,
-        error: error === undefined ? "connection closed" : messageOf(error),
+        error: error === undefined ? "connection closed" : getErrorMessage(error),
       });
-    this.#told = true;
+    this.#hasWarned = true;
     this.#retry?.[Symbol.dispose]();
     this.#retry = clock.after(TELEMETRY_RETRY_MS, () => void this.#connect());
   }

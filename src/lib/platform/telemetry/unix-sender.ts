@@ -1,9 +1,9 @@
-import { passBugs } from "../../util/assert.ts";
-import { messageOf } from "../../util/errors.ts";
-import type { Logger } from "../ports.ts";
+import { crashOnBug } from "../../util/assert.ts";
+import { getErrorMessage } from "../../util/errors.ts";
+import type { Logger } from "../interfaces.ts";
 import { openUnixDatagramSocket, type UnixDatagramSocket } from "../unix-datagram.ts";
 import type { LineSender } from "./line-sender.ts";
-import { datagramsOf } from "./statsd.ts";
+import { packDatagrams } from "./statsd.ts";
 
 /** Sends metrics to a Unix datagram socket. They are dropped while the receiver is absent or slow. */
 export class UnixSender implements LineSender {
@@ -26,7 +26,7 @@ export class UnixSender implements LineSender {
   send(lines: readonly string[]): boolean {
     if (this.#socket === undefined) return false;
     let error: string | undefined;
-    for (const datagram of datagramsOf(lines)) error ??= this.#socket.send(datagram);
+    for (const datagram of packDatagrams(lines)) error ??= this.#socket.send(datagram);
     if (error !== undefined && !this.#isFailing) this.#logger.warn("Cannot send metrics: receiver is unreachable", { address: this.#path, error });
     this.#isFailing = error !== undefined;
     return !this.#isFailing;
@@ -42,8 +42,8 @@ export class UnixSender implements LineSender {
     try {
       this.#socket = await openUnixDatagramSocket(this.#path);
     } catch (error) {
-      passBugs(error);
-      this.#logger.warn(`Cannot send metrics: ${messageOf(error)}`, { address: this.#path });
+      crashOnBug(error);
+      this.#logger.warn(`Cannot send metrics: ${getErrorMessage(error)}`, { address: this.#path });
     }
   }
 }

@@ -1,4 +1,4 @@
-import { messageOf } from "../../../lib/util/errors.ts";
+import { getErrorMessage } from "../../../lib/util/errors.ts";
 import { goQuote } from "../../../lib/util/go-quote.ts";
 import {
   type ContainerSpec,
@@ -125,7 +125,7 @@ function expandTemplates(spec: ContainerSpec): ContainerSpec {
   try {
     return expandContainerSpec(spec, PLACEHOLDER_CONTEXT);
   } catch (error) {
-    throw invalid(messageOf(error));
+    throw invalid(getErrorMessage(error));
   }
 }
 

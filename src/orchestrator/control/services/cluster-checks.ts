@@ -45,16 +45,16 @@ export function checkIngress(view: SwarmView, spec: ServiceSpec): void {
 
 export function checkFiles(view: SwarmView, spec: ServiceSpec): void {
   const container = spec.TaskTemplate.ContainerSpec;
-  missing(
+  rejectMissing(
     "secret",
     (container?.Secrets ?? []).filter(({ SecretID, SecretName }) => view.secrets.get(SecretID)?.spec.Name !== SecretName).map(({ SecretName }) => SecretName),
   );
-  missing(
+  rejectMissing(
     "config",
     (container?.Configs ?? []).filter(({ ConfigID, ConfigName }) => view.configs.get(ConfigID)?.spec.Name !== ConfigName).map(({ ConfigName }) => ConfigName),
   );
 }
 
-function missing(kind: string, names: readonly string[]): void {
+function rejectMissing(kind: string, names: readonly string[]): void {
   if (names.length > 0) throw invalid(`${kind}${names.length === 1 ? "" : "s"} not found: ${names.join(", ")}`);
 }

@@ -1,4 +1,4 @@
-import { differences } from "../../../lib/util/cow-diff.ts";
+import { diffTrees } from "../../../lib/util/cow-diff.ts";
 import { CowTree } from "../../../lib/util/cow-tree.ts";
 import { isOnLostNode, type NodeRow, type ServiceRow, type TaskRow } from "../../../model/index.ts";
 import type { SwarmView } from "../../../server/state/index.ts";
@@ -29,13 +29,13 @@ export class TaskCounts {
   #advance(view: SwarmView): void {
     const seen = this.#lastView;
     this.#lastView = view;
-    for (const { key, before, after } of seen === undefined ? [] : differences(seen.nodes, view.nodes)) {
+    for (const { key, before, after } of seen === undefined ? [] : diffTrees(seen.nodes, view.nodes)) {
       for (const task of seen?.tasksOfNode(key) ?? []) {
         this.#count(task, before, -1);
         this.#count(task, after, 1);
       }
     }
-    for (const { before, after } of differences(seen?.tasks ?? new CowTree<TaskRow>().freeze(), view.tasks)) {
+    for (const { before, after } of diffTrees(seen?.tasks ?? new CowTree<TaskRow>().freeze(), view.tasks)) {
       if (before !== undefined) this.#count(before, view.nodes.get(before.nodeId), -1);
       if (after !== undefined) this.#count(after, view.nodes.get(after.nodeId), 1);
     }

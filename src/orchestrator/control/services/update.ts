@@ -28,7 +28,7 @@ export const updateService: Handler = async (call) => {
   const allWarnings = [...warnings, ...checkLabels(spec, context.platform.clock.wall(), row.spec.Labels), ...checkProcessOptions(view, spec, row.spec)];
   if (!isCurrentVersion(row, version)) throw outOfSequence();
   const revision = { at: context.platform.clock.wall(), listTasks: () => view.tasksOfService(row.id) };
-  const next = rollback === undefined ? reviseService(row, spec, revision) : returned(row, rollback, revision);
+  const next = rollback === undefined ? reviseService(row, spec, revision) : applyRollback(row, rollback, revision);
   checkIngress(view, next.spec);
   await write(call, { table: "services", seen: row.modifyIndex, put: { ...withoutTimes(next), changedOn: row.modifyIndex } });
   return respond(200, { Warnings: allWarnings.length === 0 ? null : allWarnings });
@@ -76,7 +76,7 @@ function parseRollbackTarget({ query }: Call): "previous" | number | undefined {
   return Number(text);
 }
 
-function returned(row: ServiceRow, to: "previous" | number, revision: RevisionContext): ServiceRow {
+function applyRollback(row: ServiceRow, to: "previous" | number, revision: RevisionContext): ServiceRow {
   const back = rollBackService(row, revision, to === "previous" ? undefined : to);
   if (back === undefined) throw rpcError("FailedPrecondition", `service ${row.id} does not have a ${to === "previous" ? "previous spec" : `version ${to}`}`);
   return back;

@@ -1,4 +1,4 @@
-import { base64Fault } from "../../../lib/util/base64-fault.ts";
+import { findInvalidBase64Offset } from "../../../lib/util/base64.ts";
 import { formatGoTypeError } from "../../../lib/util/go-type-error.ts";
 import { isJsonArray, isJsonObject, type JsonObject, type JsonValue } from "../../../lib/util/json.ts";
 import { badRequest } from "../errors.ts";
@@ -136,7 +136,7 @@ export const bytes: GoSchema<string> = {
   zero: "",
   read(value, context) {
     if (typeof value !== "string") throw typeMismatchError(value, "[]uint8", context);
-    const fault = base64Fault(value);
+    const fault = findInvalidBase64Offset(value);
     if (fault !== undefined) throw badRequest(`illegal base64 data at input byte ${fault}`);
     return value.replace(/[\r\n]/g, "");
   },

@@ -26,15 +26,15 @@ export interface PortQuery {
  * Explains where a connection to a service's port is routed, or why it is not. Yields after each
  * unit of work.
  */
-export function* explainPort(view: SwarmView, question: PortQuery): Generator<void, Explanation> {
-  const { service, port: asked } = question;
-  const { name, id, tasks, omitted } = yield* explain(view, { kind: "service", row: service }, question.now);
+export function* explainPort(view: SwarmView, query: PortQuery): Generator<void, Explanation> {
+  const { service, port: asked } = query;
+  const { name, id, tasks, omitted } = yield* explain(view, { kind: "service", row: service }, query.now);
   const about = { kind: "port", id, name: `${name}:${asked}` } as const;
   const port = findPort(service, asked);
   if (port === undefined) return { ...about, summary: describeUnpublished(view, service), tasks: [], omitted: 0 };
   const shown = tasks.flatMap((task) => explainTaskPort(view, view.tasks.get(task.id), { task, port }));
   const backends = shown.filter(({ takes }) => takes).map(({ task }) => task);
-  return { ...about, summary: summarizePort(port, backends, question), tasks: shown.map(({ task }) => task), omitted };
+  return { ...about, summary: summarizePort(port, backends, query), tasks: shown.map(({ task }) => task), omitted };
 }
 
 function findPort({ endpoint }: ServiceRow, asked: number): PortConfig | undefined {

@@ -1,5 +1,5 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { type AclChange, type AclFound, MANAGEMENT_POLICY_ID } from "../../../model/index.ts";
+import { type AclChange, type AclQueryResult, MANAGEMENT_POLICY_ID } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { readAclRow } from "./read.ts";
 import { allocateTokenIds } from "./tokens.ts";
@@ -9,7 +9,7 @@ import { writeAcl } from "./write.ts";
  * Creates the initial management token. Succeeds only once, unless the reset file contains the
  * index of the previous bootstrap.
  */
-export async function bootstrapAcl(context: ServerContext): Promise<AclFound> {
+export async function bootstrapAcl(context: ServerContext): Promise<AclQueryResult> {
   const { state, settings } = context;
   const last = state.acl.bootstrapIndex;
   const reset = settings.access?.reset;

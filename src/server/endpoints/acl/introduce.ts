@@ -1,5 +1,5 @@
-import { KvorumError, messageOf } from "../../../lib/util/errors.ts";
-import type { RequestOf } from "../../../model/index.ts";
+import { KvorumError, getErrorMessage } from "../../../lib/util/errors.ts";
+import type { MethodRequest } from "../../../model/index.ts";
 import { interpolate } from "../../access/interpolate.ts";
 import type { LoginIdentity } from "../../auth-method-service.ts";
 import type { ServerContext } from "../../context.ts";
@@ -13,7 +13,7 @@ const NODE_NAME = /^[\w.-]{1,128}$/;
  * Verifies an agent's `auto_config` JWT and issues an ACL token for it (empty if ACLs are
  * disabled). Throws `permission-denied` with Consul's messages.
  */
-export async function authorizeAutoConfig(context: ServerContext, { node, bearerToken }: RequestOf<"Acl.Introduce">): Promise<{ readonly secretId: string }> {
+export async function authorizeAutoConfig(context: ServerContext, { node, bearerToken }: MethodRequest<"Acl.Introduce">): Promise<{ readonly secretId: string }> {
   const { introductions, datacenter } = context.settings;
   if (introductions === undefined) throw new KvorumError("permission-denied", "Permission denied: Auto Config is disabled");
   if (!NODE_NAME.test(node)) throw new KvorumError("permission-denied", `Permission denied: ${JSON.stringify(node)} is not a valid node name`);
@@ -45,6 +45,6 @@ async function authenticateJwt({ logins }: ServerContext, config: Readonly<Recor
     return await logins.authenticate({ type: "jwt", config }, bearerToken);
   } catch (error) {
     if (!(error instanceof KvorumError)) throw error;
-    throw new KvorumError(error.code, `Permission denied: Failed JWT authorization: ${messageOf(error)}`, { cause: error });
+    throw new KvorumError(error.code, `Permission denied: Failed JWT authorization: ${getErrorMessage(error)}`, { cause: error });
   }
 }

@@ -1,6 +1,6 @@
 import { BadRequestError } from "../../../lib/util/errors.ts";
 import { parseRules } from "../../../model/acl/index.ts";
-import type { AclFound, AclTokenRow, LegacyTokenInput, Unstored } from "../../../model/index.ts";
+import type { AclQueryResult, AclTokenRow, LegacyTokenInput, Unstored } from "../../../model/index.ts";
 import { deny } from "../../access/gate.ts";
 import type { ServerContext } from "../../context.ts";
 import { allocateTokenIds } from "./tokens.ts";
@@ -10,7 +10,7 @@ import { rejectAclRequest, writeAclRow } from "./write.ts";
  * Creates or updates a legacy (before Consul 1.4) token, whose ID is its secret and which embeds
  * its own rules.
  */
-export async function writeLegacyToken(context: ServerContext, { id, name, type, rules }: LegacyTokenInput): Promise<AclFound> {
+export async function writeLegacyToken(context: ServerContext, { id, name, type, rules }: LegacyTokenInput): Promise<AclQueryResult> {
   if (type !== "client" && type !== "management") rejectAclRequest("Invalid ACL Type");
   parseRules(rules);
   const found = id === "" ? undefined : context.state.acl.getByName("aclTokens", id).value;
@@ -27,7 +27,7 @@ export async function writeLegacyToken(context: ServerContext, { id, name, type,
   return writeAclRow(context, { table: "aclTokens", seen: found?.modifyIndex ?? 0, put });
 }
 
-export async function cloneLegacyToken(context: ServerContext, secretId: string): Promise<AclFound> {
+export async function cloneLegacyToken(context: ServerContext, secretId: string): Promise<AclQueryResult> {
   const source = context.state.acl.getByName("aclTokens", secretId).value;
   if (source === undefined || source.legacyType === "") return deny();
   return writeAclRow(context, { table: "aclTokens", seen: 0, put: { ...omitStoredFields(source), ...allocateTokenIds(context) } });

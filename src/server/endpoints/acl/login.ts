@@ -1,4 +1,4 @@
-import type { AclBindingRuleRow, AclFound, Grants, RequestOf } from "../../../model/index.ts";
+import type { AclBindingRuleRow, AclQueryResult, Grants, MethodRequest } from "../../../model/index.ts";
 import { deny, unknownTokenError } from "../../access/gate.ts";
 import { interpolate } from "../../access/interpolate.ts";
 import type { LoginIdentity } from "../../auth-method-service.ts";
@@ -11,7 +11,7 @@ import { deleteAclRow, rejectAclRequest, writeAclRow } from "./write.ts";
  * Authenticates the bearer token and creates an ACL token from the auth method's matching binding
  * rules.
  */
-export async function login(context: ServerContext, { authMethod, bearerToken, meta }: RequestOf<"Acl.Login">): Promise<AclFound> {
+export async function login(context: ServerContext, { authMethod, bearerToken, meta }: MethodRequest<"Acl.Login">): Promise<AclQueryResult> {
   const { acl } = context.state;
   const method = acl.get("aclAuthMethods", authMethod).value;
   if (method === undefined) throw unknownTokenError();
@@ -34,7 +34,7 @@ export async function login(context: ServerContext, { authMethod, bearerToken, m
   return writeAclRow(context, { table: "aclTokens", seen: 0, put });
 }
 
-export async function logout(context: ServerContext, { options }: RequestOf<"Acl.Logout">): Promise<void> {
+export async function logout(context: ServerContext, { options }: MethodRequest<"Acl.Logout">): Promise<void> {
   const token = options.token === "" ? undefined : context.state.acl.getByName("aclTokens", options.token).value;
   if (token === undefined) throw unknownTokenError();
   if (token.authMethod === "" && token.swarmNode === undefined) deny();

@@ -1,4 +1,4 @@
-import type { AclAuthMethodRow, AclBindingRuleRow, AclFound, BindingRuleInput, Unstored } from "../../../model/index.ts";
+import type { AclAuthMethodRow, AclBindingRuleRow, AclQueryResult, BindingRuleInput, Unstored } from "../../../model/index.ts";
 import { interpolate } from "../../access/interpolate.ts";
 import type { ServerContext } from "../../context.ts";
 import { newUuid } from "../../uuid.ts";
@@ -12,7 +12,7 @@ const MIN_TOKEN_TTL_NS = 60e9;
 const MAX_TOKEN_TTL_NS = 86_400e9;
 
 /** Creates or updates an auth method. Throws `internal` with Consul's messages. */
-export async function writeAuthMethod(context: ServerContext, method: Unstored<AclAuthMethodRow>): Promise<AclFound> {
+export async function writeAuthMethod(context: ServerContext, method: Unstored<AclAuthMethodRow>): Promise<AclQueryResult> {
   const { id: name, type, tokenLocality, maxTokenTtlNs } = method;
   if (name === "") rejectAclRequest("Invalid Auth Method: no Name is set");
   if (!METHOD_NAME.test(name)) rejectAclRequest("Invalid Auth Method: invalid Name. Only alphanumeric characters, '-' and '_' are allowed");
@@ -42,7 +42,7 @@ export async function deleteAuthMethod(context: ServerContext, name: string): Pr
  * Creates or updates a binding rule. Validates in Consul's order and throws `internal` with
  * Consul's messages.
  */
-export async function writeBindingRule(context: ServerContext, input: BindingRuleInput): Promise<AclFound> {
+export async function writeBindingRule(context: ServerContext, input: BindingRuleInput): Promise<AclQueryResult> {
   const { acl } = context.state;
   if (input.id !== "" && !isUuid(input.id)) rejectAclRequest("Binding Rule ID invalid UUID");
   const found = input.id === "" ? undefined : (acl.get("aclBindingRules", input.id).value ?? rejectAclRequest(`cannot find binding rule ${input.id}`));

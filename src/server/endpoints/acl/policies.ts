@@ -1,5 +1,5 @@
 import { parseRules } from "../../../model/acl/index.ts";
-import { type AclFound, type AclPolicyRow, type AclRoleInput, MANAGEMENT_POLICY_ID, type Unstored } from "../../../model/index.ts";
+import { type AclQueryResult, type AclPolicyRow, type AclRoleInput, MANAGEMENT_POLICY_ID, type Unstored } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { newUuid } from "../../uuid.ts";
 import { checkGrants } from "./grants.ts";
@@ -12,7 +12,7 @@ const ROLE_NAME = /^[A-Za-z0-9\-_]{1,256}$/;
  * Creates or updates a policy. Validates in Consul's order and throws `internal` with Consul's
  * messages.
  */
-export async function writePolicy(context: ServerContext, policy: Unstored<AclPolicyRow>): Promise<AclFound> {
+export async function writePolicy(context: ServerContext, policy: Unstored<AclPolicyRow>): Promise<AclQueryResult> {
   const { acl } = context.state;
   const found = validateAndFindExisting(context, "aclPolicies", policy, POLICY_NAME);
   if (found !== undefined && policy.id === MANAGEMENT_POLICY_ID) {
@@ -25,7 +25,7 @@ export async function writePolicy(context: ServerContext, policy: Unstored<AclPo
   return writeAclRow(context, { table: "aclPolicies", seen: found?.modifyIndex ?? 0, put: { ...policy, id } });
 }
 
-export async function writeRole(context: ServerContext, role: AclRoleInput): Promise<AclFound> {
+export async function writeRole(context: ServerContext, role: AclRoleInput): Promise<AclQueryResult> {
   const found = validateAndFindExisting(context, "aclRoles", role, ROLE_NAME);
   const grants = checkGrants(context.state, role, "role", false);
   const put = { id: found?.id ?? newUuid(context.platform.random), name: role.name, description: role.description, ...grants };

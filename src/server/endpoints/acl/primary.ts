@@ -1,11 +1,11 @@
-import type { RequestOf, WriteOptions } from "../../../model/index.ts";
+import type { MethodRequest, WriteOptions } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 
 /**
  * Returns true if the write must be forwarded to the primary datacenter, which is the case for
  * everything but datacenter-local objects.
  */
-export function writesToPrimary({ state, access }: ServerContext, { input }: RequestOf<"Acl.Write">): boolean {
+export function writesToPrimary({ state, access }: ServerContext, { input }: MethodRequest<"Acl.Write">): boolean {
   if (access.settings.primary === undefined) return false;
   switch (input.kind) {
     case "method":
@@ -20,7 +20,7 @@ export function writesToPrimary({ state, access }: ServerContext, { input }: Req
   }
 }
 
-export function deletesInPrimary({ state, access }: ServerContext, { table, id }: RequestOf<"Acl.Delete">): boolean {
+export function deletesInPrimary({ state, access }: ServerContext, { table, id }: MethodRequest<"Acl.Delete">): boolean {
   if (access.settings.primary === undefined) return false;
   return table === "aclPolicies" || table === "aclRoles" || (table === "aclTokens" && state.acl.get(table, id).value?.local !== true);
 }

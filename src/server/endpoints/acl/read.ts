@@ -1,5 +1,5 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import type { AclFound, AclLink, AclQuery, AclRows, AclTable, RequestOf } from "../../../model/index.ts";
+import type { AclQueryResult, AclLink, AclQuery, AclRows, AclTable, MethodRequest } from "../../../model/index.ts";
 import type { Indexed, StateStore, WatchSet } from "../../state/index.ts";
 
 /** The name of each row type in Consul's lookup errors. */
@@ -12,7 +12,7 @@ export function checkAclId(what: string, id: string): void {
 const UUID_LENGTH = 36;
 
 /** Reads rows from an ACL table, along with the names of linked policies and roles. */
-export function readAcl(state: StateStore, query: AclQuery, watch?: WatchSet): Indexed<AclFound> {
+export function readAcl(state: StateStore, query: AclQuery, watch?: WatchSet): Indexed<AclQueryResult> {
   const { acl } = state;
   const { table, by, of } = query;
   if (by === "id" && table !== "aclAuthMethods") checkAclId(ACL_LOOKUP_NAMES[table], of);
@@ -32,16 +32,16 @@ export function readAcl(state: StateStore, query: AclQuery, watch?: WatchSet): I
 }
 
 /** Reads the caller's own token. An empty secret does not resolve to the anonymous token. */
-export function readOwnToken(state: StateStore, { options }: RequestOf<"Acl.Self">, watch?: WatchSet): Indexed<AclFound> {
+export function readOwnToken(state: StateStore, { options }: MethodRequest<"Acl.Self">, watch?: WatchSet): Indexed<AclQueryResult> {
   return readAcl(state, { table: "aclTokens", by: "name", of: options.token }, watch);
 }
 
 /** Returns one stored row in the response format. */
-export function readAclRow(state: StateStore, table: AclTable, id: string): AclFound {
+export function readAclRow(state: StateStore, table: AclTable, id: string): AclQueryResult {
   return readAcl(state, { table, by: "id", of: id }).value;
 }
 
-function withLinkNames<T extends AclTable>(state: StateStore, table: T, { index, value }: Indexed<readonly AclRows[T][]>): Indexed<AclFound> {
+function withLinkNames<T extends AclTable>(state: StateStore, table: T, { index, value }: Indexed<readonly AclRows[T][]>): Indexed<AclQueryResult> {
   const names: Record<string, string> = {};
   const addNames = (linked: "aclPolicies" | "aclRoles", links: readonly AclLink[]): void => {
     for (const { id } of links) names[id] ??= state.acl.get(linked, id).value?.name ?? "";

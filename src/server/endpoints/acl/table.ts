@@ -1,5 +1,5 @@
 import { unreachable } from "../../../lib/util/assert.ts";
-import type { AclFound, RequestOf } from "../../../model/index.ts";
+import type { AclQueryResult, MethodRequest } from "../../../model/index.ts";
 import type { ServerContext } from "../../context.ts";
 import { cloneLegacyToken, writeLegacyToken } from "./legacy.ts";
 import { deleteAuthMethod, writeAuthMethod, writeBindingRule } from "./methods.ts";
@@ -8,7 +8,7 @@ import { ACL_LOOKUP_NAMES, checkAclId } from "./read.ts";
 import { cloneToken, deleteToken, writeToken } from "./tokens.ts";
 import { deleteAclRow } from "./write.ts";
 
-export async function writeAcl(context: ServerContext, { input }: RequestOf<"Acl.Write">): Promise<AclFound> {
+export async function writeAcl(context: ServerContext, { input }: MethodRequest<"Acl.Write">): Promise<AclQueryResult> {
   switch (input.kind) {
     case "token":
       return writeToken(context, input.token, input.isNew);
@@ -31,7 +31,7 @@ export async function writeAcl(context: ServerContext, { input }: RequestOf<"Acl
   }
 }
 
-export async function deleteAcl(context: ServerContext, request: RequestOf<"Acl.Delete">): Promise<void> {
+export async function deleteAcl(context: ServerContext, request: MethodRequest<"Acl.Delete">): Promise<void> {
   const { table, id } = request;
   if (table === "aclPolicies" || table === "aclRoles" || table === "aclBindingRules") checkAclId(ACL_LOOKUP_NAMES[table], id);
   switch (table) {

@@ -1,5 +1,5 @@
 import { formatDuration } from "../../../lib/util/duration.ts";
-import { type AclFound, type AclTokenInput, type AclTokenRow, ANONYMOUS_TOKEN_ID, type RequestOf } from "../../../model/index.ts";
+import { type AclQueryResult, type AclTokenInput, type AclTokenRow, ANONYMOUS_TOKEN_ID, type MethodRequest } from "../../../model/index.ts";
 import { unknownTokenError } from "../../access/gate.ts";
 import type { ServerContext } from "../../context.ts";
 import { newUuid } from "../../uuid.ts";
@@ -15,7 +15,7 @@ const NS_PER_MS = 1_000_000;
  * Updates a token, or creates one if `isNew` is set or there is no accessor ID. Validates in
  * Consul's order and throws `internal` with Consul's messages.
  */
-export async function writeToken(context: ServerContext, input: AclTokenInput, isNew: boolean): Promise<AclFound> {
+export async function writeToken(context: ServerContext, input: AclTokenInput, isNew: boolean): Promise<AclQueryResult> {
   const { state } = context;
   const found = isNew || input.accessorId === "" ? undefined : getTokenForUpdate(context, input);
   const ids = found ?? allocateTokenIds(context, input);
@@ -38,7 +38,7 @@ export async function writeToken(context: ServerContext, input: AclTokenInput, i
 }
 
 /** Creates a new token with the same permissions. */
-export async function cloneToken(context: ServerContext, accessorId: string, description: string): Promise<AclFound> {
+export async function cloneToken(context: ServerContext, accessorId: string, description: string): Promise<AclQueryResult> {
   const source = context.state.acl.get("aclTokens", accessorId).value;
   if (source === undefined) throw unknownTokenError();
   if (source.authMethod !== "") rejectAclRequest("Cannot clone a token created from an auth method");
@@ -48,7 +48,7 @@ export async function cloneToken(context: ServerContext, accessorId: string, des
   return writeAclRow(context, { table: "aclTokens", seen: 0, put });
 }
 
-export async function deleteToken(context: ServerContext, { id, options }: RequestOf<"Acl.Delete">): Promise<void> {
+export async function deleteToken(context: ServerContext, { id, options }: MethodRequest<"Acl.Delete">): Promise<void> {
   if (!isUuid(id)) rejectAclRequest("Accessor ID is missing or an invalid UUID");
   if (id === ANONYMOUS_TOKEN_ID) rejectAclRequest("Delete operation not permitted on the anonymous token");
   const token = context.state.acl.get("aclTokens", id).value;

@@ -1,5 +1,5 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import type { AclChange, AclFound, AclTable } from "../../../model/index.ts";
+import type { AclChange, AclQueryResult, AclTable } from "../../../model/index.ts";
 import { propose, type ServerContext, unwrapOutcome } from "../../context.ts";
 import { readAclRow } from "./read.ts";
 
@@ -10,7 +10,7 @@ export async function writeAcl(context: ServerContext, changes: readonly AclChan
 }
 
 /** Writes one row and returns it as stored. */
-export async function writeAclRow(context: ServerContext, change: Extract<AclChange, { readonly put: unknown }>): Promise<AclFound> {
+export async function writeAclRow(context: ServerContext, change: Extract<AclChange, { readonly put: unknown }>): Promise<AclQueryResult> {
   await writeAcl(context, [change]);
   return readAclRow(context.state, change.table, change.put.id);
 }

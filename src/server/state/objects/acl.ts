@@ -1,4 +1,4 @@
-import { dictionary, list, oneOf, optional, plain, record, text } from "../../../lib/util/shape.ts";
+import { dictionary, list, oneOf, optional, plain, record, text } from "../../../lib/util/schema.ts";
 import type { AclRows, AclTable } from "../../../model/index.ts";
 import { TOPIC } from "../topics.ts";
 import type { ObjectTable } from "./table.ts";

@@ -1,5 +1,5 @@
-import { flag, having, list, record, type Shape, text, whole } from "../../../lib/util/shape.ts";
-import { type AclTable, type ChangeOf, SWARM_TABLES, type SwarmTable, type TaskReport, type Written } from "../../../model/index.ts";
+import { flag, withFields, list, record, type Schema, text, integer } from "../../../lib/util/schema.ts";
+import { type AclTable, type ChangeOf, SWARM_TABLES, type SwarmTable, type TaskReport, type BatchWriteResult } from "../../../model/index.ts";
 import { type CommandDefinition, defineCommand } from "../command.ts";
 import type { Outcome } from "../outcome.ts";
 import { packSharedFields, unpackSharedFields } from "./shared.ts";
@@ -16,7 +16,7 @@ interface Batch<T extends ObjectTableName> {
   readonly at: number;
 }
 
-const reportSchema = record<TaskReport>({ taskId: text, seen: whole, status: having({ state: text as Shape<never> }) });
+const reportSchema = record<TaskReport>({ taskId: text, seen: integer, status: withFields({ state: text as Schema<never> }) });
 
 const swarmWrite = defineWriteCommand<SwarmTable>(17, SWARM_TABLES);
 
@@ -36,13 +36,13 @@ export const OBJECT_COMMANDS = {
     number: 19,
     since: 1,
     neverHalfDone: true,
-    body: record<{ readonly reports: readonly TaskReport[]; readonly at: number }>({ reports: list(reportSchema), at: whole }),
-    apply: (tx, body): Outcome<Written> => ({ kind: "done", value: applyReports(tx, body) }),
+    body: record<{ readonly reports: readonly TaskReport[]; readonly at: number }>({ reports: list(reportSchema), at: integer }),
+    apply: (tx, body): Outcome<BatchWriteResult> => ({ kind: "done", value: applyReports(tx, body) }),
   }),
 };
 
-function defineWriteCommand<T extends ObjectTableName>(number: number, tables: readonly T[]): CommandDefinition<Batch<T>, Outcome<Written>> {
-  const body = record<Batch<T>>({ changes: list(createChangeSchema<T>(...tables)), whole: flag, at: whole });
+function defineWriteCommand<T extends ObjectTableName>(number: number, tables: readonly T[]): CommandDefinition<Batch<T>, Outcome<BatchWriteResult>> {
+  const body = record<Batch<T>>({ changes: list(createChangeSchema<T>(...tables)), whole: flag, at: integer });
   return defineCommand({
     number,
     since: 1,

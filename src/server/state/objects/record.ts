@@ -1,16 +1,16 @@
-import { list, object, oneOf, plain, type Shape, text, whole, wrong } from "../../../lib/util/shape.ts";
+import { list, object, oneOf, plain, type Schema, text, integer, throwSchemaError } from "../../../lib/util/schema.ts";
 import type { ObjectRows, ObjectTableName } from "./table.ts";
 import { OBJECT_TABLE_NAMES, OBJECT_TABLES } from "./tables.ts";
 
 type Row = ObjectRows[ObjectTableName];
-const cells: Shape<readonly unknown[]> = list(plain);
+const cells: Schema<readonly unknown[]> = list(plain);
 
 /** Decodes a snapshot record into its table name and row. */
 export function decodeObjectRecord(value: unknown): readonly [ObjectTableName, Row] {
   const [name, raw] = cells(value, "object");
   const table = oneOf<ObjectTableName>(...OBJECT_TABLE_NAMES)(name, "object.table");
   const found = decodeObjectRow(table, raw, table);
-  for (const field of ["createIndex", "modifyIndex", "createdAt", "updatedAt"]) whole(found[field], `${table}.${field}`);
+  for (const field of ["createIndex", "modifyIndex", "createdAt", "updatedAt"]) integer(found[field], `${table}.${field}`);
   return [table, found as unknown as Row];
 }
 
@@ -18,7 +18,7 @@ export function decodeObjectRecord(value: unknown): readonly [ObjectTableName, R
 export function decodeObjectRow(table: ObjectTableName, value: unknown, path: string): Readonly<Record<string, unknown>> {
   const raw = object(value, path);
   const id = text(raw["id"], `${path}.id`);
-  if (id === "") return wrong("an id", `${path}.id`);
+  if (id === "") return throwSchemaError("an id", `${path}.id`);
   OBJECT_TABLES[table].shape(raw, path);
   // store a flat copy of the string, because it is used as a tree key
   return Object.assign(raw, { id });

@@ -1,4 +1,4 @@
-import { list, object, optional, plain, wrong } from "../../../lib/util/shape.ts";
+import { list, object, optional, plain, throwSchemaError } from "../../../lib/util/schema.ts";
 import { shareEqual } from "../../../lib/util/share-equal.ts";
 
 /**
@@ -30,7 +30,7 @@ export function unpackSharedFields(batch: unknown, path: string): unknown {
   const { shared, ...rest } = object(batch, path);
   const values = optional(list(plain))(shared, `${path}.shared`);
   if (values === undefined) return batch;
-  const valueAt = (index: unknown): unknown => (typeof index === "number" ? (values[index] ?? wrong("a valid list index", `${path}.shared`)) : index);
+  const valueAt = (index: unknown): unknown => (typeof index === "number" ? (values[index] ?? throwSchemaError("a valid list index", `${path}.shared`)) : index);
   let previous: unknown;
   for (const change of list((item) => item)(rest["changes"], `${path}.changes`)) {
     if (isTask(change)) previous = shareEqual(mapShared(change.put, valueAt), previous);

@@ -1,9 +1,9 @@
-import { object, type Shape, text } from "../../../lib/util/shape.ts";
-import type { Happening, NetworkRow, NodeRow, ServiceRow, SwarmRows, SwarmTable, TaskRow, TaskState } from "../../../model/index.ts";
+import { object, type Schema, text } from "../../../lib/util/schema.ts";
+import type { JournalPayload, NetworkRow, NodeRow, ServiceRow, SwarmRows, SwarmTable, TaskRow, TaskState } from "../../../model/index.ts";
 import { TOPIC } from "../topics.ts";
 import type { ObjectTable } from "./table.ts";
 
-const named: Shape<unknown> = (value, path) => text(object(object(value, path)["spec"], `${path}.spec`)["Name"], `${path}.spec.Name`);
+const named: Schema<unknown> = (value, path) => text(object(object(value, path)["spec"], `${path}.spec`)["Name"], `${path}.spec.Name`);
 /** Names are used in DNS, so they must be unique regardless of case. */
 const byName = { shape: named, unique: ({ spec }: { readonly spec: { readonly Name: string } }) => [spec.Name.toLowerCase()] };
 
@@ -32,7 +32,7 @@ export const SWARM_OBJECTS: { readonly [T in SwarmTable]: ObjectTable<SwarmRows[
  * Returns the journal event for a user's change to a service or a step of its update. Ignores the
  * leader's own bookkeeping.
  */
-function toDeploymentEvent(before: ServiceRow | undefined, after: ServiceRow | undefined): Happening | undefined {
+function toDeploymentEvent(before: ServiceRow | undefined, after: ServiceRow | undefined): JournalPayload | undefined {
   const service = (after ?? before)?.spec.Name ?? "";
   if (before === undefined || after === undefined) return { kind: "deployment", service, change: after === undefined ? "removed" : "created", message: "" };
   const { updateStatus } = after;

@@ -1,5 +1,5 @@
-import type { Shape } from "../../../lib/util/shape.ts";
-import type { AclRows, Happening, SwarmRows } from "../../../model/index.ts";
+import type { Schema } from "../../../lib/util/schema.ts";
+import type { AclRows, JournalPayload, SwarmRows } from "../../../model/index.ts";
 
 /** The row type of each object table. */
 export type ObjectRows = SwarmRows & AclRows;
@@ -11,7 +11,7 @@ export type ObjectTableName = keyof ObjectRows;
  */
 export interface ObjectTable<Row> {
   /** Validates only the fields that indexes depend on. The leader has validated the rest. */
-  readonly shape: Shape<unknown>;
+  readonly shape: Schema<unknown>;
   /**
    * Returns the values that must be unique in the table, such as a name or secret. The first is the
    * row's display name.
@@ -25,5 +25,5 @@ export interface ObjectTable<Row> {
    */
   readonly topics?: (before: Row | undefined, after: Row | undefined) => readonly string[];
   /** Returns the journal event for a change, if any. */
-  readonly happened?: (before: Row | undefined, after: Row | undefined) => Happening | undefined;
+  readonly happened?: (before: Row | undefined, after: Row | undefined) => JournalPayload | undefined;
 }

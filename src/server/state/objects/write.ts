@@ -1,7 +1,7 @@
-import { object, oneOf, optional, type Shape, text, whole } from "../../../lib/util/shape.ts";
+import { object, oneOf, optional, type Schema, text, integer } from "../../../lib/util/schema.ts";
 import { shareEqual } from "../../../lib/util/share-equal.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
-import type { ChangeOf, Conflict, ObjectRow, TaskReport, TaskRow, TaskStatus, Unstored, Written } from "../../../model/index.ts";
+import type { ChangeOf, Conflict, ObjectRow, TaskReport, TaskRow, TaskStatus, Unstored, BatchWriteResult } from "../../../model/index.ts";
 import { TOPIC } from "../topics.ts";
 import type { WriteTx } from "../tx.ts";
 import { decodeObjectRow } from "./record.ts";
@@ -24,7 +24,7 @@ export interface ObjectBatch {
  * Applies a batch. Changes based on an outdated row are skipped and reported as conflicts. In an
  * atomic batch, any conflict skips all changes.
  */
-export function applyObjects(tx: WriteTx, { changes, whole, at }: ObjectBatch): Written {
+export function applyObjects(tx: WriteTx, { changes, whole, at }: ObjectBatch): BatchWriteResult {
   const { objects } = tx.tables;
   objects.history.advance(at);
   const conflicts = whole ? findBatchConflicts(objects, changes) : [];
@@ -45,7 +45,7 @@ export function applyObjects(tx: WriteTx, { changes, whole, at }: ObjectBatch): 
  * Applies task status reports. Reports based on an outdated row are skipped and reported as
  * conflicts.
  */
-export function applyReports(tx: WriteTx, { reports, at }: { readonly reports: readonly TaskReport[]; readonly at: number }): Written {
+export function applyReports(tx: WriteTx, { reports, at }: { readonly reports: readonly TaskReport[]; readonly at: number }): BatchWriteResult {
   const conflicts: Conflict[] = [];
   const { tasks } = tx.tables.objects.rows;
   tx.tables.objects.history.advance(at);
@@ -130,12 +130,12 @@ function getUniqueValues(table: ObjectTableName, row: Unstored<ObjectRow>): read
 }
 
 /** Returns a decoder for a logged change to one of the given tables. */
-export function createChangeSchema<T extends ObjectTableName>(...tables: readonly T[]): Shape<ChangeOf<Pick<ObjectRows, T>>> {
+export function createChangeSchema<T extends ObjectTableName>(...tables: readonly T[]): Schema<ChangeOf<Pick<ObjectRows, T>>> {
   const oneTable = oneOf<T>(...tables);
   return (value, path) => {
     const input = object(value, path);
     const table = oneTable(input["table"], `${path}.table`);
-    const seen = optional(whole)(input["seen"], `${path}.seen`);
+    const seen = optional(integer)(input["seen"], `${path}.seen`);
     const change =
       input["delete"] === undefined
         ? { table, seen, put: decodeObjectRow(table, input["put"], `${path}.put`) }

@@ -1,5 +1,5 @@
-import { optional, record, whole } from "../../../lib/util/shape.ts";
-import { type AutopilotConfig, autopilotGiven } from "../../../model/index.ts";
+import { optional, record, integer } from "../../../lib/util/schema.ts";
+import { type AutopilotConfig, autopilotInputSchema } from "../../../model/index.ts";
 import { defineCommand } from "../command.ts";
 import { type Indexed, indexed } from "../indexed.ts";
 import { FALSE, TRUE } from "../outcome.ts";
@@ -14,8 +14,8 @@ export const AUTOPILOT_COMMANDS = {
     number: 8,
     since: 0,
     body: record<{ readonly config: Omit<AutopilotConfig, "createIndex" | "modifyIndex">; readonly cas: number | undefined }>({
-      config: autopilotGiven,
-      cas: optional(whole),
+      config: autopilotInputSchema,
+      cas: optional(integer),
     }),
     apply: (tx, { config, cas }) => (applyAutopilotSet(tx, config, cas) ? TRUE : FALSE),
   }),

@@ -1,6 +1,6 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
-import type { Check, Happening } from "../../../model/index.ts";
+import type { Check, JournalPayload } from "../../../model/index.ts";
 import { MAX_EVENT_OUTPUT_LENGTH } from "../limits.ts";
 import { CommandRejectedError } from "../outcome.ts";
 import { TOPIC } from "../read-source.ts";
@@ -67,7 +67,7 @@ export function ensureCheck(tx: WriteTx, input: CatalogCheckInput): void {
  * Builds a status change event. Keeps only the first line of output, because the journal retains
  * events for hours.
  */
-function toCheckEvent(check: Check, before: string): Happening {
+function toCheckEvent(check: Check, before: string): JournalPayload {
   const output = check.output.trimStart().split("\n", 1)[0]?.slice(0, MAX_EVENT_OUTPUT_LENGTH) ?? "";
   return { kind: "check", node: check.node, check: check.checkId, name: check.name, service: check.serviceName, status: check.status, before, output };
 }

@@ -1,5 +1,5 @@
-import { list, record } from "../../../lib/util/shape.ts";
-import { coordinateShape, type NodeCoordinate } from "../../../model/index.ts";
+import { list, record } from "../../../lib/util/schema.ts";
+import { coordinateSchema, type NodeCoordinate } from "../../../model/index.ts";
 import { defineCommand, withoutResult } from "../command.ts";
 import { type Indexed, indexed } from "../indexed.ts";
 import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
@@ -11,7 +11,7 @@ export const COORDINATE_COMMANDS = {
   "coordinates.update": defineCommand({
     number: 11,
     since: 0,
-    body: record<{ readonly updates: readonly NodeCoordinate[] }>({ updates: list(coordinateShape) }),
+    body: record<{ readonly updates: readonly NodeCoordinate[] }>({ updates: list(coordinateSchema) }),
     apply: withoutResult((tx, { updates }) => applyCoordinates(tx, updates)),
   }),
 };

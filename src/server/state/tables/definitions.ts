@@ -1,21 +1,21 @@
 import {
   type AutopilotConfig,
-  autopilotShape,
+  autopilotSchema,
   type CatalogNode,
   type Check,
-  checkShape,
-  coordinateShape,
+  checkSchema,
+  coordinateSchema,
   type KvEntry,
   type NodeCoordinate,
-  nodeShape,
+  nodeSchema,
   type PreparedQuery,
-  queryShape,
+  querySchema,
   type Removal,
-  removalShape,
+  removalSchema,
   type ServiceInstance,
   type Session,
-  serviceShape,
-  sessionShape,
+  serviceSchema,
+  sessionSchema,
 } from "../../../model/index.ts";
 import { compoundKey, foldName } from "./keys.ts";
 import { decodeKv } from "./kv-record.ts";
@@ -26,14 +26,14 @@ const NONE: readonly string[] = [];
 
 export const NODES: TableDefinition<CatalogNode, "id"> = {
   record: 3,
-  stored: nodeShape,
+  stored: nodeSchema,
   key: ({ node }) => foldName(node),
   by: { id: ({ id }) => (id === "" ? NONE : [foldName(id)]) },
 };
 
 export const SERVICES: TableDefinition<ServiceInstance, "name" | "connect"> = {
   record: 4,
-  stored: serviceShape,
+  stored: serviceSchema,
   key: ({ node, id }) => compoundKey(foldName(node), foldName(id)),
   by: {
     name: ({ service, node, id }) => [compoundKey(foldName(service), foldName(node), foldName(id))],
@@ -66,7 +66,7 @@ function getField(value: unknown, name: string): unknown {
 
 export const CHECKS: TableDefinition<Check, "service" | "instance" | "trouble"> = {
   record: 5,
-  stored: checkShape,
+  stored: checkSchema,
   key: ({ node, checkId }) => compoundKey(foldName(node), foldName(checkId)),
   by: {
     service: ({ serviceName, node, checkId }) => (serviceName === "" ? NONE : [compoundKey(foldName(serviceName), foldName(node), foldName(checkId))]),
@@ -79,7 +79,7 @@ export const CHECKS: TableDefinition<Check, "service" | "instance" | "trouble"> 
 
 export const SESSIONS: TableDefinition<Session, "node" | "check"> = {
   record: 6,
-  stored: sessionShape,
+  stored: sessionSchema,
   key: ({ id }) => foldSessionId(id),
   by: {
     node: ({ node, id }) => [compoundKey(foldName(node), foldSessionId(id))],
@@ -94,7 +94,7 @@ export function getSessionCheckIds(session: Pick<Session, "checks" | "nodeChecks
 
 export const QUERIES: TableDefinition<PreparedQuery, "name" | "session"> = {
   record: 7,
-  stored: queryShape,
+  stored: querySchema,
   key: ({ id }) => id,
   by: {
     name: (query) => (isNamed(query) ? [foldName(query.name)] : NONE),
@@ -113,13 +113,13 @@ export function isNamed({ name, template }: Pick<PreparedQuery, "name" | "templa
 /** Keyed by node and segment. */
 export const COORDINATES: TableDefinition<NodeCoordinate> = {
   record: 8,
-  stored: coordinateShape,
+  stored: coordinateSchema,
   key: ({ node, segment }) => compoundKey(foldName(node), segment),
 };
 
 /** The key of the table's only row. */
 export const AUTOPILOT_KEY = "";
-export const AUTOPILOT: TableDefinition<AutopilotConfig> = { record: 9, stored: autopilotShape, key: () => AUTOPILOT_KEY };
+export const AUTOPILOT: TableDefinition<AutopilotConfig> = { record: 9, stored: autopilotSchema, key: () => AUTOPILOT_KEY };
 
 const KV_RECORD = 11;
 export const KV: TableDefinition<KvEntry, "session"> = {
@@ -132,7 +132,7 @@ export const KV: TableDefinition<KvEntry, "session"> = {
 };
 
 /** Records of catalog removals, keyed by node, kind and ID. */
-export const REMOVALS: TableDefinition<Removal> = { record: 13, stored: removalShape, key: removalKey };
+export const REMOVALS: TableDefinition<Removal> = { record: 13, stored: removalSchema, key: removalKey };
 
 export function removalKey({ node, serviceId, checkId }: Pick<Removal, "node" | "serviceId" | "checkId">): string {
   return serviceId === "" ? compoundKey(foldName(node), "check", foldName(checkId)) : compoundKey(foldName(node), "service", foldName(serviceId));

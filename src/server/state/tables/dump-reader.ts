@@ -1,4 +1,4 @@
-import type { CheckedInstance, NodeWithAll } from "../../../model/index.ts";
+import type { CheckedInstance, CatalogNodeDetails } from "../../../model/index.ts";
 import { type Indexed, indexed, indexedWithTableIndex } from "../indexed.ts";
 import { type ReadSource, TOPIC, watchTopics } from "../read-source.ts";
 import type { WatchSet } from "../watch.ts";
@@ -21,7 +21,7 @@ export class DumpReader {
     this.#source = source;
   }
 
-  nodes(watch?: WatchSet): Indexed<readonly NodeWithAll[]> {
+  nodes(watch?: WatchSet): Indexed<readonly CatalogNodeDetails[]> {
     const { tables } = this.#source;
     watchTopics(this.#source, watch, ...ALL_TOPICS);
     return indexed(
@@ -31,7 +31,7 @@ export class DumpReader {
   }
 
   /** Returns a node with its services and checks, by name. */
-  node(name: string, watch?: WatchSet): Indexed<NodeWithAll | undefined> {
+  node(name: string, watch?: WatchSet): Indexed<CatalogNodeDetails | undefined> {
     const { tables } = this.#source;
     watchTopics(this.#source, watch, TOPIC.node(foldName(name)), TOPIC.checksOfNode(foldName(name)));
     const index = Math.max(nodeIndex(tables, "node", name, ["nodes", "services"]), nodeIndex(tables, "node-checks", name, ["checks"]));
@@ -55,7 +55,7 @@ export class DumpReader {
   }
 }
 
-function dumpNode(tables: Tables, name: string): NodeWithAll | undefined {
+function dumpNode(tables: Tables, name: string): CatalogNodeDetails | undefined {
   const node = findNode(tables, name);
   if (node === undefined) return undefined;
   const prefix = compoundKeyPrefix(foldName(name));

@@ -1,6 +1,6 @@
 import type { ByteString } from "../../../lib/util/byte-string.ts";
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { whole } from "../../../lib/util/shape.ts";
+import { integer } from "../../../lib/util/schema.ts";
 import type { KvEntry } from "../../../model/index.ts";
 
 /**
@@ -38,7 +38,7 @@ export function decodeKv(body: Uint8Array): KvEntry {
  * indexes of every entry.
  */
 function readInteger(row: Buffer, at: number): number {
-  const number = whole(row.readDoubleBE(at), "kv index");
+  const number = integer(row.readDoubleBE(at), "kv index");
   const small = number | 0;
   return small === number ? small : number;
 }

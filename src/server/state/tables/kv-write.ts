@@ -1,6 +1,6 @@
 import { unreachable } from "../../../lib/util/assert.ts";
 import type { ByteString } from "../../../lib/util/byte-string.ts";
-import { bytes, list, plain, text, uint64, whole, wrong } from "../../../lib/util/shape.ts";
+import { bytes, list, plain, text, uint64, integer, throwSchemaError } from "../../../lib/util/schema.ts";
 import type { KvWrite } from "../../../model/index.ts";
 
 /**
@@ -38,7 +38,7 @@ export function unpackKvWrite(body: unknown): KvWrite {
     case 1:
       return { verb: "set", ...put() };
     case 2:
-      return { verb: "cas", ...put(), index: whole(cells[4], "kv.write.index") };
+      return { verb: "cas", ...put(), index: integer(cells[4], "kv.write.index") };
     case 3:
       return { verb: "lock", ...put(), session: text(cells[4], "kv.write.session") };
     case 4:
@@ -46,11 +46,11 @@ export function unpackKvWrite(body: unknown): KvWrite {
     case 5:
       return { verb: "delete", key };
     case 6:
-      return { verb: "delete-cas", key, index: whole(cells[2], "kv.write.index") };
+      return { verb: "delete-cas", key, index: integer(cells[2], "kv.write.index") };
     case 7:
       return { verb: "delete-tree", prefix: key };
     default:
-      return wrong("a verb", "kv.write.verb");
+      return throwSchemaError("a verb", "kv.write.verb");
   }
 }
 

@@ -1,7 +1,7 @@
 import { unreachable } from "../../../lib/util/assert.ts";
 import { type ByteString, bytesToByteString } from "../../../lib/util/byte-string.ts";
 import { goQuote } from "../../../lib/util/go-quote.ts";
-import { record, whole } from "../../../lib/util/shape.ts";
+import { record, integer } from "../../../lib/util/schema.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
 import type { KvEntry, KvWrite } from "../../../model/index.ts";
 import { defineCommand, withoutResult } from "../command.ts";
@@ -27,7 +27,7 @@ export const KV_COMMANDS = {
     number: 2,
     since: 0,
     neverHalfDone: true,
-    body: record<{ readonly upTo: number }>({ upTo: whole }),
+    body: record<{ readonly upTo: number }>({ upTo: integer }),
     apply: withoutResult((tx, { upTo }) => applyKvReap(tx, upTo)),
   }),
 };

@@ -1,7 +1,7 @@
 import { goQuote } from "../../../lib/util/go-quote.ts";
-import { record, text } from "../../../lib/util/shape.ts";
+import { record, text } from "../../../lib/util/schema.ts";
 import { normalizeUuid } from "../../../lib/util/uuid.ts";
-import { type PreparedQuery, queryGiven } from "../../../model/index.ts";
+import { type PreparedQuery, queryInputSchema } from "../../../model/index.ts";
 import { defineCommand, withoutResult } from "../command.ts";
 import { type Indexed, indexed } from "../indexed.ts";
 import { CommandRejectedError } from "../outcome.ts";
@@ -19,7 +19,7 @@ export const QUERY_COMMANDS = {
     number: 9,
     since: 0,
     neverHalfDone: true,
-    body: record<{ readonly query: Omit<PreparedQuery, "createIndex" | "modifyIndex"> }>({ query: queryGiven }),
+    body: record<{ readonly query: Omit<PreparedQuery, "createIndex" | "modifyIndex"> }>({ query: queryInputSchema }),
     apply: withoutResult((tx, { query }) => applyQuerySet(tx, query)),
   }),
   "query.delete": defineCommand({

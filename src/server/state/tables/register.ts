@@ -1,7 +1,7 @@
 import { goQuote } from "../../../lib/util/go-quote.ts";
-import { record, text, whole } from "../../../lib/util/shape.ts";
+import { record, text, integer } from "../../../lib/util/schema.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
-import { heedsShape, type Registration, type Removal, type RemovalCutoffs, type Removed, registrationShape } from "../../../model/index.ts";
+import { removalCutoffsSchema, type Registration, type Removal, type RemovalCutoffs, type RemovedCatalogIds, registrationSchema } from "../../../model/index.ts";
 import { defineCommand, withoutResult } from "../command.ts";
 import { CommandRejectedError, type Outcome } from "../outcome.ts";
 import type { WriteTx } from "../tx.ts";
@@ -19,7 +19,7 @@ interface CatalogTarget {
 const named = { node: text, serviceId: text, checkId: text };
 
 export const CATALOG_COMMANDS = {
-  "catalog.register": defineCommand({ number: 5, since: 0, body: registrationShape, apply: withoutResult(applyRegister) }),
+  "catalog.register": defineCommand({ number: 5, since: 0, body: registrationSchema, apply: withoutResult(applyRegister) }),
   /** Deletes a service or check, or the whole node if neither ID is set. */
   "catalog.deregister": defineCommand({ number: 6, since: 0, body: record<CatalogTarget>(named), apply: withoutResult(applyDeregister) }),
   /**
@@ -29,7 +29,7 @@ export const CATALOG_COMMANDS = {
   "catalog.remove": defineCommand({
     number: 13,
     since: 0,
-    body: record<CatalogTarget & { readonly at: number }>({ ...named, at: whole }),
+    body: record<CatalogTarget & { readonly at: number }>({ ...named, at: integer }),
     apply: withoutResult(applyRemove),
   }),
   /**
@@ -39,14 +39,14 @@ export const CATALOG_COMMANDS = {
   "catalog.sync": defineCommand({
     number: 14,
     since: 0,
-    body: record<SyncBody>({ registration: registrationShape, heeds: heedsShape }),
-    apply: (tx, body): Outcome<Removed> => ({ kind: "done", value: applySync(tx, body) }),
+    body: record<SyncBody>({ registration: registrationSchema, heeds: removalCutoffsSchema }),
+    apply: (tx, body): Outcome<RemovedCatalogIds> => ({ kind: "done", value: applySync(tx, body) }),
   }),
   /** Deletes removal records older than `before`, a Unix time in milliseconds. */
   "catalog.reap": defineCommand({
     number: 15,
     since: 0,
-    body: record<{ readonly before: number }>({ before: whole }),
+    body: record<{ readonly before: number }>({ before: integer }),
     apply: withoutResult(applyReapRemovals),
   }),
 };
@@ -72,7 +72,7 @@ export function applyRegister(tx: WriteTx, { node, skipNodeUpdate, service, chec
  * after the agent's cutoffs. A check of a removed service is skipped too, and its service is
  * returned.
  */
-export function applySync(tx: WriteTx, { registration, heeds }: SyncBody): Removed {
+export function applySync(tx: WriteTx, { registration, heeds }: SyncBody): RemovedCatalogIds {
   const { node, service, checks } = registration;
   const getRemoval = (serviceId: string, checkId: string): Removal | undefined => findRemoval(tx.tables, { node: node.node, serviceId, checkId });
   const writesService = service !== undefined && !isRemovedAfter(getRemoval(service.id, ""), heeds.service, heeds.registered?.service);

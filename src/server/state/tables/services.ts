@@ -1,6 +1,6 @@
 import { deepEqual } from "../../../lib/util/deep-equal.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
-import { metaFault, type ServiceInstance } from "../../../model/index.ts";
+import { getServiceMetaError, type ServiceInstance } from "../../../model/index.ts";
 import { CommandRejectedError } from "../outcome.ts";
 import { TOPIC } from "../read-source.ts";
 import type { WriteTx } from "../tx.ts";
@@ -26,7 +26,7 @@ export function ensureService(tx: WriteTx, input: CatalogServiceInput): void {
   const { tables } = tx;
   if (tables.nodes.rows.get(foldName(input.node)) === undefined) throw new CommandRejectedError("Missing node registration");
   const old = findService(tables, input.node, input.id);
-  const problem = metaFault(input.meta, input.kind);
+  const problem = getServiceMetaError(input.meta, input.kind);
   if (problem !== undefined) throw new CommandRejectedError(`Invalid Service Meta for node ${input.node} and serviceID ${input.id}: ${problem}`);
   if (input.id === "") throw new CommandRejectedError("failed inserting service: object missing primary index");
   clearRemoval(tx, { node: input.node, serviceId: input.id, checkId: "" });

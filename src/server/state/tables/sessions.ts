@@ -1,7 +1,7 @@
 import { KvorumError } from "../../../lib/util/errors.ts";
-import { record, text } from "../../../lib/util/shape.ts";
+import { record, text } from "../../../lib/util/schema.ts";
 import { STABLE_SHAPE } from "../../../lib/util/stable-shape.ts";
-import { type Session, sessionGiven } from "../../../model/index.ts";
+import { type Session, sessionInputSchema } from "../../../model/index.ts";
 import { defineCommand, withoutResult } from "../command.ts";
 import { type Indexed, indexed } from "../indexed.ts";
 import { CommandRejectedError, type Outcome } from "../outcome.ts";
@@ -23,7 +23,7 @@ export const SESSION_COMMANDS = {
     number: 3,
     since: 0,
     neverHalfDone: true,
-    body: record<{ readonly session: Omit<Session, "createIndex" | "modifyIndex"> }>({ session: sessionGiven }),
+    body: record<{ readonly session: Omit<Session, "createIndex" | "modifyIndex"> }>({ session: sessionInputSchema }),
     apply: (tx, { session }): Outcome<string> => ({ kind: "done", value: applySessionCreate(tx, session) }),
   }),
   "session.destroy": defineCommand({

@@ -4,7 +4,7 @@ import {
   type Assignments,
   type ClusterRow,
   type ConfigRow,
-  changesOf,
+  diffAssignments,
   type NetworkRow,
   type NodeNetworks,
   type NodeRow,
@@ -13,7 +13,7 @@ import {
   type SwarmRows,
   type SwarmTable,
   type TaskRow,
-  usedBy,
+  getTaskDependencyIds,
 } from "../../../model/index.ts";
 import { type Indexed, indexed } from "../indexed.ts";
 import { isAssigned, isOnNetworks } from "../objects/swarm.ts";
@@ -110,7 +110,7 @@ export class SwarmReader {
     if (changed === undefined) {
       const tasks = listGroupRows(taskTables(objects), "tasks", "node", nodeId).filter(isAssigned);
       const assignments = { node, tasks, ...rowsUsedBy(objects, tasks) };
-      return indexed(index, since > 0 ? changesOf(assignments, since) : assignments);
+      return indexed(index, since > 0 ? diffAssignments(assignments, since) : assignments);
     }
     const delta = { since, tasks: [] as TaskRow[], removed: [] as string[], pauseMs: objects.history.pauseMs };
     for (const id of changed) {
@@ -198,7 +198,7 @@ function rowsUsedBy(
   tasks: readonly TaskRow[],
   held: readonly string[] = [],
 ): Pick<Assignments, "secrets" | "configs" | "networks"> {
-  const { secrets, configs, networks } = usedBy(tasks);
+  const { secrets, configs, networks } = getTaskDependencyIds(tasks);
   return {
     secrets: [...secrets].flatMap((id) => (held.includes(id) ? [] : (rows.secrets.get(id) ?? []))),
     configs: [...configs].flatMap((id) => (held.includes(id) ? [] : (rows.configs.get(id) ?? []))),

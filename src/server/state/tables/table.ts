@@ -1,6 +1,6 @@
 import { CowTree, type TreeView } from "../../../lib/util/cow-tree.ts";
 import { decodeMsgpack } from "../../../lib/util/msgpack.ts";
-import { list, plain, type Shape, text, whole } from "../../../lib/util/shape.ts";
+import { list, plain, type Schema, text, integer } from "../../../lib/util/schema.ts";
 import type { ChunkWriter } from "../snapshot-writer.ts";
 
 /** The interface through which snapshots and restores access a table. */
@@ -29,7 +29,7 @@ export interface RowCodec<Row> {
 export interface TableDefinition<Row, By extends string = never> {
   readonly record: number;
   /** The snapshot encoding of a row: a schema for MessagePack, or a custom codec. */
-  readonly stored: Shape<Row> | RowCodec<Row>;
+  readonly stored: Schema<Row> | RowCodec<Row>;
   readonly key: (row: Row) => string;
   /** The secondary indexes. Each function returns a row's keys in that index. */
   readonly by?: { readonly [B in By]: (row: Row) => readonly string[] };
@@ -96,7 +96,7 @@ export class Table<Row, By extends string = never> implements SnapshotTable {
   }
 }
 
-const cells: Shape<readonly unknown[]> = list(plain);
+const cells: Schema<readonly unknown[]> = list(plain);
 
 /** Maps names to the Raft index of their last change. */
 export class IndexTable implements SnapshotTable {
@@ -119,7 +119,7 @@ export class IndexTable implements SnapshotTable {
 
   load(body: Uint8Array, name: string): void {
     const [key, index] = cells(decodeMsgpack(body), name);
-    this.rows.set(text(key, `${name}.key`), whole(index, `${name}.index`));
+    this.rows.set(text(key, `${name}.key`), integer(index, `${name}.index`));
   }
 }
 

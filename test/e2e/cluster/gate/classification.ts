@@ -97,14 +97,14 @@ const METHODS = {
 export type RouteClass = keyof typeof ROUTES;
 export type MethodClass = keyof typeof METHODS;
 
-export function classOfRoute({ method, path }: Pick<Route, "method" | "path">): RouteClass {
+export function classifyRoute({ method, path }: Pick<Route, "method" | "path">): RouteClass {
   return findClass(ROUTES, `${method} ${path}`, (entry) => {
     const [methods = "", listed] = entry.split(" ");
     return listed === path && methods.split(",").includes(method);
   });
 }
 
-export function classOfMethod(method: MethodName): MethodClass {
+export function classifyMethod(method: MethodName): MethodClass {
   return findClass(METHODS, method, (entry) => entry === method);
 }
 

@@ -6,9 +6,9 @@ import { after, before, describe, it } from "node:test";
 import { inspect } from "node:util";
 import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { MEMBERSHIP_ROUTES } from "../../../../src/api/docker/cluster.ts";
-import { OWN } from "../../../../src/api/docker/own.ts";
+import { SYSTEM_ROUTES } from "../../../../src/api/docker/system-routes.ts";
 import { Rpc } from "../../../../src/cluster/rpc/index.ts";
-import { realPlatform } from "../../../../src/lib/platform/index.ts";
+import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { METHODS, type MethodName } from "../../../../src/model/index.ts";
@@ -16,11 +16,14 @@ import { HANDLERS } from "../../../../src/orchestrator/control/handle.ts";
 import { until } from "../../../support/until.ts";
 import { testNodeId } from "../../../unit/cluster/rpc/helpers.ts";
 import { READ } from "../../../unit/server/cluster.ts";
-import { ENGINE_PORT, type GuardedServer, MARK, MASTER, STRANGER, startGuardedServer } from "./guarded-server.ts";
-import { OPEN_ROUTES, OTHER_REFUSALS, sampleFor } from "./http-samples.ts";
-import { OPEN_METHODS, requestFor } from "./rpc-samples.ts";
+import { ENGINE_PORT, type GuardedServer, MARK, MASTER, UNPRIVILEGED_TOKEN, startGuardedServer } from "./guarded-server.ts";
+import { OPEN_ROUTES, OTHER_DENIALS, buildSampleRequest } from "./http-samples.ts";
+import { OPEN_METHODS, buildRpcSample } from "./rpc-samples.ts";
 
-/** The walks take their routes and methods from the program's own tables: a new one fails here until it refuses a stranger or is listed as open. */
+/**
+ * These tests iterate over the product's own route and method tables, so a new entry fails until it
+ * rejects unauthorized callers or is listed as open.
+ */
 describe("a server under default deny", { timeout: 120_000 }, () => {
   const scope = new Scope();
   let guarded: GuardedServer;
@@ -28,54 +31,55 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
 
   before(async () => {
     guarded = scope.use(await startGuardedServer());
-    const platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
+    const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
     rpc = scope.use(await Rpc.start({ platform, id: testNodeId(9), name: "stranger", datacenter: "dc1", bind: "", advertise: "" }));
   });
   after(() => scope[Symbol.asyncDispose]());
 
-  /** Gives status and body in one line. */
-  async function ask(method: string, target: string, { token = STRANGER, port = 8500, body = "{}" } = {}): Promise<string> {
+  /** Sends a request and returns the status and body as one line. */
+  async function send(method: string, target: string, { token = UNPRIVILEGED_TOKEN, port = 8500, body = "{}" } = {}): Promise<string> {
     const options = { method, headers: { "X-Consul-Token": token }, body: method === "GET" ? null : body, signal: AbortSignal.timeout(10_000) };
-    const answer = await fetch(`http://${guarded.server.address}:${port}${target}`, options);
+    const response = await fetch(`http://${guarded.server.address}:${port}${target}`, options);
     let text = "";
-    for await (const chunk of answer.body ?? []) {
+    for await (const chunk of response.body ?? []) {
       text += Buffer.from(chunk).toString();
-      if (/^data: .*\n/m.test(text)) break; // a stream of events has no end
+      if (/^data: .*\n/m.test(text)) break; // event streams never end
     }
-    return `${answer.status} ${text}`.trim();
+    return `${response.status} ${text}`.trim();
   }
 
-  function call(method: MethodName, changes: object = {}, token = STRANGER): Promise<unknown> {
-    return rpc.call({ address: guarded.server.serverAddress }, method, { ...requestFor(method, guarded), ...changes, options: { ...READ, token } } as never);
+  function call(method: MethodName, changes: object = {}, token = UNPRIVILEGED_TOKEN): Promise<unknown> {
+    return rpc.call({ address: guarded.server.serverAddress }, method, { ...buildRpcSample(method, guarded), ...changes, options: { ...READ, token } } as never);
   }
 
   for (const [who, token] of [
     ["no token", ""],
-    ["a token without permissions", STRANGER],
+    ["a token without permissions", UNPRIVILEGED_TOKEN],
   ] as const)
-    it(`refuses or filters every HTTP route for ${who}`, async () => {
+    it(`denies or filters every HTTP route for ${who}`, async () => {
       const unguarded: string[] = [];
       for (const route of ROUTES) {
         const name = `${route.method} ${route.path}`;
-        const { target, ...body } = sampleFor(route, guarded);
-        const answer = await ask(route.method === "*" ? "PATCH" : route.method, target, { token, ...body });
-        const isEmpty = route.method === "GET" && /^200 (\[\]|\{\}|null)$/.test(answer);
-        const isRefused = answer.startsWith("403") || OTHER_REFUSALS.some(([routes, form]) => routes.test(name) && form.test(answer));
-        if (answer.includes(MARK) || !(isEmpty || isRefused || OPEN_ROUTES.has(name))) unguarded.push(`${name}: ${answer.slice(0, 200)}`);
+        const { target, ...body } = buildSampleRequest(route, guarded);
+        const response = await send(route.method === "*" ? "PATCH" : route.method, target, { token, ...body });
+        const isEmpty = route.method === "GET" && /^200 (\[\]|\{\}|null)$/.test(response);
+        const isRefused = response.startsWith("403") || OTHER_DENIALS.some(([routes, form]) => routes.test(name) && form.test(response));
+        if (response.includes(MARK) || !(isEmpty || isRefused || OPEN_ROUTES.has(name))) unguarded.push(`${name}: ${response.slice(0, 200)}`);
       }
       assert.deepEqual(unguarded, []);
     });
 
-  it("refuses or filters every RPC method", async () => {
+  it("denies or filters every RPC method", async () => {
     const unguarded: string[] = [];
     const shown = (value: unknown): string => inspect(value, { depth: null, breakLength: Number.POSITIVE_INFINITY, compact: true });
     for (const method of Object.keys(METHODS) as MethodName[]) {
       try {
-        const answer = shown(await call(method));
-        // An answer counts as filtered only where the same request does show something to a management token.
-        const isFiltered = METHODS[method].looks && shown(await call(method, {}, MASTER)).length > answer.length;
-        const isGuarded = isFiltered || answer.includes("Permission denied") || OPEN_METHODS.has(method);
-        if (answer.includes(MARK) || !isGuarded) unguarded.push(`${method}: ${answer.slice(0, 200)}`);
+        const response = shown(await call(method));
+        // A response counts as filtered only if a management token gets more data for the same
+        // request.
+        const isFiltered = METHODS[method].looks && shown(await call(method, {}, MASTER)).length > response.length;
+        const isGuarded = isFiltered || response.includes("Permission denied") || OPEN_METHODS.has(method);
+        if (response.includes(MARK) || !isGuarded) unguarded.push(`${method}: ${response.slice(0, 200)}`);
       } catch (error) {
         if (!(error instanceof KvorumError)) throw error;
         if (error.code !== "permission-denied" && !/denied by ACLs/.test(error.message)) unguarded.push(`${method}: ${error.message}`);
@@ -84,7 +88,7 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
     assert.deepEqual(unguarded, []);
   });
 
-  it("lets nobody act as a node by inventing an ID, nor retire a task of another node", async () => {
+  it("rejects an invented node ID and an attempt to retire another node's task", async () => {
     for (const method of ["Swarm.Traffic", "Swarm.Retire", "Swarm.TellLogs", "Swarm.Attach", "Swarm.NameAttached", "Swarm.Detach"] as const)
       await assert.rejects(call(method, { nodeId: "invented" }), { code: "permission-denied" }, method);
     const { SecretID } = await guarded.manage<{ SecretID: string }>("PUT", "/v1/acl/token", { NodeIdentities: [{ NodeName: "web", Datacenter: "dc1" }] });
@@ -96,39 +100,39 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
     ["/v1.41", ENGINE_PORT],
     ["/v1/engine", 8500],
   ] as const)
-    it(`refuses every route of the Engine API below ${prefix}`, async () => {
+    it(`denies every Engine API route under ${prefix}`, async () => {
       const streams = ["GET /events?since=1&until=2", "GET /services/*/logs?stdout=1", "GET /tasks/*/logs?stdout=1"];
       const unguarded: string[] = [];
-      for (const route of [...Object.keys({ ...HANDLERS, ...OWN }), ...streams, ...MEMBERSHIP_ROUTES]) {
+      for (const route of [...Object.keys({ ...HANDLERS, ...SYSTEM_ROUTES }), ...streams, ...MEMBERSHIP_ROUTES]) {
         const [method = "", path = ""] = route.split(" ");
-        const answer = await ask(method, prefix + path.replace("*", "web"), { port, body: '{"Name":"web","Driver":"overlay"}' });
-        const isOpen = route === "GET /version" || (route === "GET /info" && !answer.includes('"Cluster"'));
-        if (!answer.startsWith("403") && !isOpen) unguarded.push(`${route}: ${answer.slice(0, 200)}`);
+        const response = await send(method, prefix + path.replace("*", "web"), { port, body: '{"Name":"web","Driver":"overlay"}' });
+        const isOpen = route === "GET /version" || (route === "GET /info" && !response.includes('"Cluster"'));
+        if (!response.startsWith("403") && !isOpen) unguarded.push(`${route}: ${response.slice(0, 200)}`);
       }
       assert.deepEqual(unguarded, []);
     });
 
-  it("writes a refused read of the Engine API to the audit log", async () => {
-    await ask("GET", "/services/audited", { port: ENGINE_PORT });
+  it("writes a denied Engine API read to the audit log", async () => {
+    await send("GET", "/services/audited", { port: ENGINE_PORT });
     const { folder } = guarded.server;
-    await until("it is in the log", () =>
+    await until("the audit log has the entry", () =>
       readdirSync(folder).some((name) => name.startsWith("audit") && readFileSync(join(folder, name), "utf8").includes("/services/audited")),
     );
   });
 
-  it("executes a prepared query with its own token, and shows that token to no reader", async () => {
+  it("executes a prepared query with its stored token and hides that token from readers", async () => {
     await guarded.manage("POST", "/v1/query", { Name: "public", Token: MASTER, Service: { Service: "web" } });
     await guarded.manage("PUT", "/v1/acl/policy", { Name: "queries", Rules: 'query_prefix "" { policy = "read" }' });
     const reader = await guarded.manage<{ SecretID: string }>("PUT", "/v1/acl/token", { Policies: [{ Name: "queries" }] });
 
-    assert.ok((await ask("GET", "/v1/query/public/execute")).includes(MARK));
-    assert.ok(!(await ask("GET", "/v1/query/web/execute")).includes(MARK));
-    assert.equal(await ask("GET", "/v1/query/public/explain"), "403 Permission denied");
-    assert.match(await ask("GET", "/v1/query/public/explain", { token: reader.SecretID }), /^200 .*"Token":"[^"]*hidden/);
+    assert.ok((await send("GET", "/v1/query/public/execute")).includes(MARK));
+    assert.ok(!(await send("GET", "/v1/query/web/execute")).includes(MARK));
+    assert.equal(await send("GET", "/v1/query/public/explain"), "403 Permission denied");
+    assert.match(await send("GET", "/v1/query/public/explain", { token: reader.SecretID }), /^200 .*"Token":"[^"]*hidden/);
     assert.ok(!JSON.stringify(await call("Query.Resolve", { idOrName: "public" })).includes(MASTER));
   });
 
-  it("answers no kind of DNS name except while the anonymous token may read", async () => {
+  it("resolves DNS names only while the anonymous token has read access", async () => {
     const { address } = guarded.server;
     const questions = [
       ["web.node.consul", "A"],
@@ -148,15 +152,15 @@ describe("a server under default deny", { timeout: 120_000 }, () => {
     };
     assert.deepEqual(await answered(), []);
     await grantToAnonymous("find", 'node_prefix "" { policy = "read" } service_prefix "" { policy = "read" }');
-    await until("all are answered", async () => (await answered()).length === questions.length);
+    await until("all names resolve", async () => (await answered()).length === questions.length);
     await grantToAnonymous("nothing", "");
-    await until("none is answered from the cache", async () => (await answered()).length === 0);
+    await until("no name resolves from the cache", async () => (await answered()).length === 0);
   });
 
   it("does not fetch the unlock key with the agent's token for a reader without one", async () => {
     await grantToAnonymous("look", 'operator = "read"');
-    assert.match(await ask("GET", "/v1/engine/services", { token: "" }), /^200/);
-    assert.match(await ask("GET", "/v1/engine/swarm/unlockkey", { token: "" }), /^403/);
+    assert.match(await send("GET", "/v1/engine/services", { token: "" }), /^200/);
+    assert.match(await send("GET", "/v1/engine/swarm/unlockkey", { token: "" }), /^403/);
   });
 
   async function grantToAnonymous(Name: string, Rules: string): Promise<void> {

@@ -1,16 +1,16 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import { freeLoopback } from "../../../support/addresses.ts";
-import { removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
 import { PROGRAM } from "../../../support/programs.ts";
 import { ServerProcess } from "../../../support/server-process.ts";
 import { until } from "../../../support/until.ts";
 
-/** Part of everything that the server holds. No answer to a stranger may contain it. */
+/** Marker embedded in all stored data. Responses to unauthorized callers must not contain it. */
 export const MARK = "classified";
 export const MASTER = randomUUID();
 /** A valid token without any permission. */
-export const STRANGER: string = randomUUID();
+export const UNPRIVILEGED_TOKEN: string = randomUUID();
 export const NODE = "web";
 export const COORDINATE = { Node: NODE, Coord: { Vec: [0, 0, 0, 0, 0, 0, 0, 0], Error: 1, Adjustment: 0, Height: 1 } };
 export const ENGINE_PORT = 2375;
@@ -24,13 +24,16 @@ export interface SampleTargets {
 export interface GuardedServer extends AsyncDisposable {
   readonly server: ServerProcess;
   readonly ids: Readonly<Record<"session" | "query" | "node" | "task", string>>;
-  /** Asks with the management token, and fails on a refusal. */
+  /** Sends a request with the management token. Throws on an error status. */
   manage<T>(method: string, path: string, body?: unknown): Promise<T>;
 }
 
-/** Starts a server under default deny with one object of each kind, all named `web`. Its own token may do everything, so a route that falls back on it is caught. */
+/**
+ * Starts a server under default deny with one object of each kind, all named `web`. The agent token
+ * has full access, which exposes any route that falls back to it.
+ */
 export async function startGuardedServer(): Promise<GuardedServer> {
-  const folder = scratchFolder("gate");
+  const folder = createTempDirectory("gate");
   const address = `${await freeLoopback()}.1`;
   const config = {
     bootstrap: true,
@@ -49,13 +52,13 @@ export async function startGuardedServer(): Promise<GuardedServer> {
     flags: ["-engine=none", `-engine-api=tcp://${address}:${ENGINE_PORT}`],
   });
   const manage = async <T>(method: string, path: string, body?: unknown): Promise<T> => {
-    const answer = await server.api.ask(method, path, { headers: { "X-Consul-Token": MASTER }, body: JSON.stringify(body) });
+    const answer = await server.api.request(method, path, { headers: { "X-Consul-Token": MASTER }, body: JSON.stringify(body) });
     if (answer.status >= 300) throw new Error(`${method} ${path}: ${answer.status} ${answer.body}`);
     return JSON.parse(answer.body.toString() || "null") as T;
   };
   const stop = async (): Promise<void> => {
     await server.kill();
-    removeFolder(folder);
+    removeDirectory(folder);
   };
   server.start();
   try {
@@ -68,9 +71,9 @@ export async function startGuardedServer(): Promise<GuardedServer> {
 
 async function populate(manage: GuardedServer["manage"]): Promise<GuardedServer["ids"]> {
   type Created = { readonly ID: string };
-  const first = (path: string): Promise<Created> => until(`${path} lists something`, async () => (await manage<Created[]>("GET", path))[0]);
+  const first = (path: string): Promise<Created> => until(`${path} is not empty`, async () => (await manage<Created[]>("GET", path))[0]);
   const node = await first("/v1/engine/nodes");
-  await manage("PUT", "/v1/acl/token", { SecretID: STRANGER });
+  await manage("PUT", "/v1/acl/token", { SecretID: UNPRIVILEGED_TOKEN });
   await manage("PUT", `/v1/kv/web/${MARK}`, MARK);
   await manage("PUT", "/v1/agent/service/register", {
     Name: "web",

@@ -14,12 +14,15 @@ export const OPEN_ROUTES: ReadonlySet<string> = new Set([
   "GET /v1/openapi.json",
   "OPTIONS /v1/query/*query",
   "* /v1/query/*query",
-  "POST /v1/internal/acl/authorize", // tells a token its own permissions
-  ...meshRoutes.map(({ method, path }) => `${method} ${path}`), // constant answers: there is no service mesh
+  "POST /v1/internal/acl/authorize", // returns the caller's own permissions
+  // constant responses: there is no service mesh
+  ...meshRoutes.map(({ method, path }) => `${method} ${path}`),
 ]);
 
-/** Refusals and filtered answers that have another form than 403 or an empty list, most of them because Consul's have. */
-export const OTHER_REFUSALS: readonly (readonly [route: RegExp, answer: RegExp])[] = [
+/**
+ * Denials and filtered responses that are neither a 403 nor an empty list, mostly to match Consul.
+ */
+export const OTHER_DENIALS: readonly (readonly [route: RegExp, answer: RegExp])[] = [
   [/\/operator\/keyring$/, /^500 .*denied/],
   [/\/txn$/, /^409 .*Permission denied/],
   [/\/node-services\//, /^200 \{"Node":null,"Services":null\}$/],
@@ -40,8 +43,8 @@ const BODIES: readonly (readonly [path: RegExp, body: unknown])[] = [
   [/service\/register|policy|role|auth-method/, { Name: "web" }],
 ];
 
-/** A valid request for a route, so that nothing but access control can refuse it. */
-export function sampleFor({ method, path }: Route, { ids, server }: SampleTargets): { readonly target: string; readonly body?: string } {
+/** Builds a valid request for a route, so that only access control can reject it. */
+export function buildSampleRequest({ method, path }: Route, { ids, server }: SampleTargets): { readonly target: string; readonly body?: string } {
   const names: Readonly<Record<string, string>> = {
     ...ids,
     node: NODE,

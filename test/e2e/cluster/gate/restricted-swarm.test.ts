@@ -10,7 +10,7 @@ import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { MEMBERSHIP_ROUTES } from "../../../../src/api/docker/cluster.ts";
 import { Rpc } from "../../../../src/cluster/rpc/index.ts";
 import type { Membership } from "../../../../src/daemon/lifecycle/membership.ts";
-import { realPlatform, TlsContext } from "../../../../src/lib/platform/index.ts";
+import { createRealPlatform, TlsContext } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
@@ -19,13 +19,13 @@ import { HANDLERS } from "../../../../src/orchestrator/control/handle.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { Machine } from "../../../support/machine.ts";
 import { cannotRun } from "../../../support/missing.ts";
-import { removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { READ } from "../../../unit/server/cluster.ts";
-import { classOfMethod, classOfRoute } from "./classification.ts";
+import { classifyMethod, classifyRoute } from "./classification.ts";
 import { ENGINE_PORT, type SampleTargets } from "./guarded-server.ts";
-import { sampleFor } from "./http-samples.ts";
-import { requestFor } from "./rpc-samples.ts";
+import { buildSampleRequest } from "./http-samples.ts";
+import { buildRpcSample } from "./rpc-samples.ts";
 
 const NOBODY = 65_534;
 /** Relays connections from a port, which it prints, to the endpoint in its argument. */
@@ -54,7 +54,7 @@ function send(endpoint: Endpoint, method: string, path: string, body?: string): 
 }
 
 describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
-  const directory = scratchFolder("restricted");
+  const directory = createTempDirectory("restricted");
   const socketPath = join(directory, "http.sock");
   const scope = new Scope();
   let manager: Machine;
@@ -62,7 +62,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
   let targets: SampleTargets;
 
   const http = ({ address }: Machine, port = 8500): Endpoint => ({ host: address, port });
-  const membershipOf = ({ dataDir }: Machine): Membership => JSON.parse(readFileSync(join(dataDir, "swarm.json"), "utf8"));
+  const readMembership = ({ dataDir }: Machine): Membership => JSON.parse(readFileSync(join(dataDir, "swarm.json"), "utf8"));
 
   /** Returns an endpoint whose requests reach the target from an unprivileged user. */
   async function asNobody(t: TestContext, { host, port, socketPath: path }: Endpoint): Promise<Endpoint> {
@@ -77,18 +77,18 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
 
   /** Connects to the manager's RPC port with the worker's certificate. */
   async function rpcAsWorker(): Promise<Rpc> {
-    const { identity } = membershipOf(worker);
+    const { identity } = readMembership(worker);
     assert.ok(identity !== undefined);
     const own = { cert: Buffer.from(identity.certificate), key: Buffer.from(identity.key) };
     const authorities = identity.authorities.map((pem) => Buffer.from(pem));
     const context = new TlsContext({ authorities, own, minVersion: "TLSv1.2", ciphers: "", preferOurCiphers: false });
     const security = { context, verifyIncoming: true, verifyOutgoing: true, verifyServerHostname: true, domain: "swarm", givesCertificates: false };
-    const platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
+    const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
     return scope.use(await Rpc.start({ platform, id: asNodeId(randomUUID()), name: "copy", datacenter: "dc1", bind: "", advertise: "", security }));
   }
 
   async function isDenied(rpc: Rpc, method: MethodName, nodeId: string): Promise<boolean> {
-    const sample = { ...requestFor(method, { ...targets, ids: { ...targets.ids, node: nodeId } }), options: READ };
+    const sample = { ...buildRpcSample(method, { ...targets, ids: { ...targets.ids, node: nodeId } }), options: READ };
     try {
       await rpc.call({ address: targets.server.serverAddress }, method, sample as never);
       return false;
@@ -100,9 +100,9 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
 
   async function assertRoutes(endpoint: Endpoint, denial: RegExp, denied: readonly string[]): Promise<void> {
     for (const route of ROUTES) {
-      const { target, body } = sampleFor(route, targets);
+      const { target, body } = buildSampleRequest(route, targets);
       const response = await send(endpoint, route.method === "*" ? "PATCH" : route.method, target, body);
-      assert.equal(denial.test(response), denied.includes(classOfRoute(route)), `${route.method} ${route.path}: ${response}`);
+      assert.equal(denial.test(response), denied.includes(classifyRoute(route)), `${route.method} ${route.path}: ${response}`);
     }
   }
 
@@ -126,12 +126,12 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     await Promise.all([manager.start(), worker.start()]);
     await manager.run(["swarm", "init", "--listen-addr", manager.address]);
     await worker.join(manager, "worker");
-    const ids = { session: randomUUID(), query: randomUUID(), node: membershipOf(worker).nodeId, task: "unknown" };
+    const ids = { session: randomUUID(), query: randomUUID(), node: readMembership(worker).nodeId, task: "unknown" };
     targets = { ids, server: { address: manager.address, serverAddress: `${manager.address}:8300` } };
   });
   after(async () => {
     await scope[Symbol.asyncDispose]();
-    removeFolder(directory);
+    removeDirectory(directory);
   });
 
   it("lets the agent's user administer it on every listener of the manager", async () => {
@@ -174,9 +174,9 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
   it("denies a worker's certificate exactly the administrative methods and other nodes' calls", async () => {
     const rpc = await rpcAsWorker();
     for (const method of Object.keys(METHODS) as MethodName[]) {
-      const kind = classOfMethod(method);
+      const kind = classifyMethod(method);
       assert.equal(await isDenied(rpc, method, targets.ids.node), kind === "admin" || kind === "managers", method);
-      if (kind === "own") assert.equal(await isDenied(rpc, method, membershipOf(manager).nodeId), true, method);
+      if (kind === "own") assert.equal(await isDenied(rpc, method, readMembership(manager).nodeId), true, method);
     }
     for (const method of ["GET", "PUT"]) assert.match(await send(http(worker), method, "/v1/snapshot"), /^403 .*not a swarm manager/);
     assert.match((await worker.try(["swarm", "join-token", "manager"])).err, /not a swarm manager/);
@@ -197,7 +197,7 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
   });
 
   it("does not promote a worker that restarts as a server", async () => {
-    const membership = membershipOf(worker);
+    const membership = readMembership(worker);
     const restartAs = async (role: string): Promise<void> => {
       await worker.stop();
       writeFileSync(join(worker.dataDir, "swarm.json"), JSON.stringify({ ...membership, role }));
@@ -222,8 +222,8 @@ describe("a new swarm without ACLs", { timeout: 300_000 }, () => {
     const allowed: string[] = [];
     for (const method of Object.keys(METHODS) as MethodName[]) if (!(await isDenied(rpc, method, targets.ids.node))) allowed.push(method);
     assert.deepEqual(allowed, ["Swarm.Report", "Swarm.Assignments"]);
-    await until("it knows of its removal", async () => (await send(http(worker), "GET", "/v1/engine/info")).includes("was removed"));
-    await until("it has left the catalog", async () => !(await send(http(manager), "GET", "/v1/catalog/nodes")).includes('"Node":"w"'));
+    await until("the worker reports its removal", async () => (await send(http(worker), "GET", "/v1/engine/info")).includes("was removed"));
+    await until("the worker has left the catalog", async () => !(await send(http(manager), "GET", "/v1/catalog/nodes")).includes('"Node":"w"'));
     assert.match(await send(http(worker), "GET", "/v1/kv/web"), /^403 .*was removed/);
 
     await worker.run(["swarm", "leave"]);

@@ -1,7 +1,7 @@
 import type { MethodName } from "../../../../src/model/index.ts";
 import { NODE, type SampleTargets } from "./guarded-server.ts";
 
-/** Methods that need no permission, or that carry a proof of their own. */
+/** Methods that need no permission or that authenticate the caller themselves. */
 export const OPEN_METHODS: ReadonlySet<MethodName> = new Set([
   "Catalog.Datacenters",
   "Coordinate.Datacenters",
@@ -16,17 +16,17 @@ export const OPEN_METHODS: ReadonlySet<MethodName> = new Set([
   "Status.Pledge",
 ]);
 
-/** One request that is valid for every method: a server ignores the members that a method does not have. */
-export function requestFor(method: MethodName, { ids, server }: SampleTargets): Readonly<Record<string, unknown>> {
+/** Builds a request that is valid for any method, because servers ignore unknown fields. */
+export function buildRpcSample(method: MethodName, { ids, server }: SampleTargets): Readonly<Record<string, unknown>> {
   const { address } = server;
   const write = { verb: "set", key: "web", value: Buffer.from("x"), flags: 0 };
   return {
-    ...all("web", "key prefix node service name idOrName networkId session authMethod bearerToken"),
-    ...all("", "separator near serviceId checkId after of seen journal datacenter founder"),
-    ...all(false, "connect onlyPassing descending localOnly begin values"),
-    ...all(0, "limit relayFactor waitMs"),
-    ...all([], "tags pieces busy names servers kinds"),
-    ...all({}, "nodeMeta meta"),
+    ...fillFields("web", "key prefix node service name idOrName networkId session authMethod bearerToken"),
+    ...fillFields("", "separator near serviceId checkId after of seen journal datacenter founder"),
+    ...fillFields(false, "connect onlyPassing descending localOnly begin values"),
+    ...fillFields(0, "limit relayFactor waitMs"),
+    ...fillFields([], "tags pieces busy names servers kinds"),
+    ...fillFields({}, "nodeMeta meta"),
     id: method.startsWith("Session") ? ids.session : ids.query,
     nodeId: ids.node,
     taskId: ids.task,
@@ -37,34 +37,34 @@ export function requestFor(method: MethodName, { ids, server }: SampleTargets): 
     table: "aclTokens",
     by: "all",
     payload: Buffer.alloc(0),
-    source: all("", "near ip agent datacenter"),
+    source: fillFields("", "near ip agent datacenter"),
     report: { nodeId: ids.node, statuses: [] },
-    request: { method: "GET", path: "/services", ...all("", "query version node registryAuth") },
-    admission: { ...all("other", "secret agentName agentId"), address, managerAddress: "", availability: "active" },
+    request: { method: "GET", path: "/services", ...fillFields("", "query version node registryAuth") },
+    admission: { ...fillFields("other", "secret agentName agentId"), address, managerAddress: "", availability: "active" },
     ops: [{ kind: "kv", op: method === "Txn.Read" ? { verb: "get-tree", prefix: "web" } : write }],
     registration: { node: { id: "", node: NODE, address, datacenter: "dc1" }, skipNodeUpdate: false, checks: [] },
-    update: { node: NODE, segment: "", coord: { vec: [], ...all(0, "error adjustment height") } },
+    update: { node: NODE, segment: "", coord: { vec: [], ...fillFields(0, "error adjustment height") } },
     input: { kind: "legacy-clone", secretId: "" },
     config: {
-      ...all(false, "cleanupDeadServers disableUpgradeMigration"),
-      ...all(0, "lastContactThresholdMs maxTrailingLogs minQuorum serverStabilizationTimeMs"),
-      ...all("", "redundancyZoneTag upgradeVersionTag"),
+      ...fillFields(false, "cleanupDeadServers disableUpgradeMigration"),
+      ...fillFields(0, "lastContactThresholdMs maxTrailingLogs minQuorum serverStabilizationTimeMs"),
+      ...fillFields("", "redundancyZoneTag upgradeVersionTag"),
     },
     query: {
-      ...all("", "id session token"),
-      ...all(0, "createIndex modifyIndex"),
+      ...fillFields("", "id session token"),
+      ...fillFields(0, "createIndex modifyIndex"),
       name: "web",
       template: { type: "", regexp: "", removeEmptyTags: false },
       service: { service: "web", failover: { nearestN: 0 }, onlyPassing: false, near: "", connect: false },
       dns: { ttl: "" },
     },
-    ...(method === "Session.Create" && { session: { ...all("", "id name ttl behavior"), node: NODE, lockDelayNs: 0, nodeChecks: [] } }),
+    ...(method === "Session.Create" && { session: { ...fillFields("", "id name ttl behavior"), node: NODE, lockDelayNs: 0, nodeChecks: [] } }),
     ...(method === "Operator.Keyring" && { operation: "list", key: Buffer.alloc(0) }),
     ...(method === "Event.Fire" && { name: "consul:event:web" }),
     ...(method === "Journal.Read" && { after: 0, limit: 100, key: undefined }),
   };
 }
 
-function all(value: unknown, names: string): Record<string, unknown> {
+function fillFields(value: unknown, names: string): Record<string, unknown> {
   return Object.fromEntries(names.split(" ").map((name) => [name, value]));
 }

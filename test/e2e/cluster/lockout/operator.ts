@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { DataEncryption } from "../../../../src/cluster/storage/index.ts";
-import { realPlatform } from "../../../../src/lib/platform/index.ts";
+import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { findUnlockKey, Machine } from "../../../support/machine.ts";
 import { until } from "../../../support/until.ts";
@@ -97,7 +97,7 @@ export class Operator {
 
   /** Turns `data_key_file` on, or puts a new key above the current one. */
   async rotateDataKey(machine: Machine): Promise<void> {
-    const path = this.#keyFileOf(machine);
+    const path = this.#getKeyFilePath(machine);
     const [current = ""] = usesKeyFile(machine) ? readFileSync(path, "utf8").split("\n") : [];
     writeFileSync(path, `${randomBytes(32).toString("base64")}\n${current}\n`);
     await machine.reload({ ...SETTINGS, data_key_file: path });
@@ -166,10 +166,10 @@ export class Operator {
   async #checkDisk(member: Machine): Promise<void> {
     const isAutolocked = this.unlockKey !== "" && this.roles.get(member) === "manager";
     await using scope = new Scope();
-    const platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
+    const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
     // Only the newest data key may be needed.
-    const keyFile = usesKeyFile(member) ? `${this.#keyFileOf(member)}.newest` : "";
-    if (keyFile !== "") writeFileSync(keyFile, readFileSync(this.#keyFileOf(member), "utf8").split("\n")[0] ?? "");
+    const keyFile = usesKeyFile(member) ? `${this.#getKeyFilePath(member)}.newest` : "";
+    if (keyFile !== "") writeFileSync(keyFile, readFileSync(this.#getKeyFilePath(member), "utf8").split("\n")[0] ?? "");
     const encryption = await DataEncryption.open({ platform, folder: member.dataDir, keyFile });
     assert.equal(encryption.locked, isAutolocked, `whether ${member.name} would start locked`);
     if (isAutolocked) assert.ok(encryption.unlock(this.unlockKey), `the unlock key does not open the disk of ${member.name}`);
@@ -182,7 +182,7 @@ export class Operator {
     });
   }
 
-  #keyFileOf(machine: Machine): string {
+  #getKeyFilePath(machine: Machine): string {
     return join(this.#directory, `${machine.name}.key`);
   }
 }

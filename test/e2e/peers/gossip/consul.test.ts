@@ -16,13 +16,13 @@ import {
 } from "../../../../src/cluster/gossip/index.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { cannotRun } from "../../../support/missing.ts";
-import { removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { CONSUL, ConsulAgent } from "../../../unit/cluster/gossip/support/consul-agent.ts";
 import { getMemberStatus, startTestMember, type TestGossipMember } from "../../../unit/cluster/gossip/support/pools.ts";
 import { SERF, SerfAgent } from "../../../unit/cluster/gossip/support/serf-agent.ts";
 
-const FAILED_MS = 60_000;
+const FAILURE_TIMEOUT_MS = 60_000;
 const KEY = Buffer.alloc(32, 3).toString("base64");
 
 interface TestEnv {
@@ -35,13 +35,13 @@ async function setUp(t: TestContext, what: string): Promise<TestEnv | undefined>
     cannotRun(t, `the real Consul 1.8.7, for ${what}`);
     return undefined;
   }
-  const directory = scratchFolder("consul");
-  t.after(() => removeFolder(directory));
+  const directory = createTempDirectory("consul");
+  t.after(() => removeDirectory(directory));
   return { net: await freeLoopback(), folder: directory };
 }
 
 /** Starts a Kvorum gossip member with a client agent's tags. */
-function client(name: string, bind: string, settings: { readonly encrypt?: string; readonly datacenter?: string } = {}): Promise<TestGossipMember> {
+function startClient(name: string, bind: string, settings: { readonly encrypt?: string; readonly datacenter?: string } = {}): Promise<TestGossipMember> {
   const id = randomUUID();
   const datacenter = settings.datacenter ?? "dc1";
   const encryption = settings.encrypt === undefined ? {} : { encryption: { keys: [Buffer.from(settings.encrypt, "base64")] } };
@@ -60,26 +60,26 @@ describe("interoperability with a real Consul LAN pool", () => {
       args: ["-server", "-bootstrap-expect=1", `-encrypt=${KEY}`],
     });
     await using agent = await ConsulAgent.start({ name: "agent", host: `${net}.2`, folder: directory, args: [`-encrypt=${KEY}`, `-retry-join=${net}.1`] });
-    let us = await client("us", `${net}.3:8301`, { encrypt: KEY });
+    let us = await startClient("us", `${net}.3:8301`, { encrypt: KEY });
     t.after(() => us[Symbol.asyncDispose]());
 
     assert.equal((await us.gossip.join([`${net}.1`])).joined, 1);
-    await until("we see both", () => getMemberStatus(us, "server") === "alive" && getMemberStatus(us, "agent") === "alive");
+    await until("Kvorum sees both Consul agents", () => getMemberStatus(us, "server") === "alive" && getMemberStatus(us, "agent") === "alive");
     const info = parseServerTags(us.gossip.member("server") ?? assert.fail());
     assert.deepEqual([info?.datacenter, info?.port, info?.build, info?.raftVersion, info?.bootstrap], ["dc1", 8300, "1.8.7", 3, true]);
     assert.equal(parseServerTags(us.gossip.member("agent") ?? assert.fail()), undefined);
-    await until("both see us", async () => (await server.statuses()).get("us") === 1 && (await agent.statuses()).get("us") === 1);
+    await until("both Consul agents see Kvorum", async () => (await server.statuses()).get("us") === 1 && (await agent.statuses()).get("us") === 1);
     const health = async (): Promise<string | undefined> => ((await server.get("/v1/health/node/us")) as { CheckID: string; Status: string }[])[0]?.Status;
-    await until("we are in the catalog", async () => (await health()) === "passing", FAILED_MS);
+    await until("Kvorum is in the catalog", async () => (await health()) === "passing", FAILURE_TIMEOUT_MS);
     assert.match(await server.command("members"), /us +127\S+ +alive +client +1\.8\.7 +2 +dc1 +<default>/);
 
     await us[Symbol.asyncDispose]();
-    await until("they see us failed", async () => (await server.statuses()).get("us") === 4 && (await health()) === "critical", FAILED_MS);
-    us = await client("us", `${net}.3:8301`, { encrypt: KEY });
+    await until("Consul sees Kvorum as failed", async () => (await server.statuses()).get("us") === 4 && (await health()) === "critical", FAILURE_TIMEOUT_MS);
+    us = await startClient("us", `${net}.3:8301`, { encrypt: KEY });
     await us.gossip.join([`${net}.2:8301`]);
-    await until("we are back", async () => (await server.statuses()).get("us") === 1 && (await health()) === "passing", FAILED_MS);
+    await until("Consul sees Kvorum as alive again", async () => (await server.statuses()).get("us") === 1 && (await health()) === "passing", FAILURE_TIMEOUT_MS);
     await us.gossip.leave();
-    await until("they see us gone", async () => (await server.statuses()).get("us") === 3 && (await health()) === undefined, FAILED_MS);
+    await until("Consul sees Kvorum as left", async () => (await server.statuses()).get("us") === 3 && (await health()) === undefined, FAILURE_TIMEOUT_MS);
   });
 
   it("exchanges user events and keyring changes", async (t) => {
@@ -92,10 +92,10 @@ describe("interoperability with a real Consul LAN pool", () => {
       folder: directory,
       args: ["-server", "-bootstrap-expect=1", `-encrypt=${KEY}`],
     });
-    await using us = await client("us", `${net}.3:8301`, { encrypt: KEY });
+    await using us = await startClient("us", `${net}.3:8301`, { encrypt: KEY });
     await us.gossip.join([`${net}.1`]);
-    await until("the server has a leader", async () => (await server.get("/v1/status/leader")) !== "", FAILED_MS);
-    await until("it sees us", async () => (await server.statuses()).get("us") === 1);
+    await until("the server has a leader", async () => (await server.get("/v1/status/leader")) !== "", FAILURE_TIMEOUT_MS);
+    await until("Consul sees Kvorum", async () => (await server.statuses()).get("us") === 1);
 
     await server.command("event", "-name=deploy", "-node=us|x", "v2");
     const event = await until("Consul's event is received", () => us.events.map(decodeUserEvent).find((each) => each?.name === "deploy"));
@@ -107,18 +107,18 @@ describe("interoperability with a real Consul LAN pool", () => {
 
     const second = Buffer.alloc(32, 4).toString("base64");
     // Key changes use UDP queries, so retry if a datagram is lost.
-    const { keys } = await until("both have both keys", async () => {
+    const { keys } = await until("both members have both keys", async () => {
       await server.command("keyring", `-install=${second}`);
       const listed = await us.gossip.keys.list();
       return listed.nodes === 2 && listed.answers === 2 && [...listed.keys.values()].every((count) => count === 2) && listed;
     });
     assert.deepEqual([...keys.keys()].sort(), [KEY, second].sort());
-    await until("both use the new one", async () => {
+    await until("both members use the new key", async () => {
       const used = await us.gossip.keys.use(Buffer.from(second, "base64"));
       return used.answers === 2 && used.errors === 0;
     });
     const line = new RegExp(`${second.replaceAll("+", "\\+")} \\[2/2\\]`);
-    await until("they list it", async () => line.test(await server.command("keyring", "-list")));
+    await until("Consul lists the new key", async () => line.test(await server.command("keyring", "-list")));
   });
 
   it("rejects other datacenters and accepts Serf agents with client tags", async (t) => {
@@ -141,7 +141,7 @@ describe("interoperability with a real Consul LAN pool", () => {
 
     for (const line of [/boss +127\S+ +alive +server +1\.8\.7/, /serf +127\S+ +alive +client +1\.8\.7/])
       await until(`the agent sees ${line}`, async () => line.test(await agent.command("members")));
-    await until("it has a server", async () => {
+    await until("the Consul agent knows one server", async () => {
       const known = (await agent.get("/v1/agent/self")) as { Stats: { consul: { known_servers: string } } };
       return known.Stats.consul.known_servers === "1";
     });
@@ -151,7 +151,7 @@ describe("interoperability with a real Consul LAN pool", () => {
     const { joined, errors } = await leader.gossip.join([`${net}.4`]);
     assert.equal(joined, 0);
     assert.match(errors[0]?.message ?? "", /closed the stream|refused/);
-    await until("the serf agent sees Consul's", async () => (await serf.statuses()).get("agent") === "alive");
+    await until("the Serf agent sees the Consul agent", async () => (await serf.statuses()).get("agent") === "alive");
   });
 });
 
@@ -167,10 +167,10 @@ describe("interoperability with a real Consul WAN pool", () => {
     await using nonServer = await startTestMember({ name: "nobody", bind: `${net}.3:8302`, timing: LAN });
 
     assert.equal((await us.gossip.join([`theirs.dc1/${net}.1:8302`])).joined, 1);
-    await until("they see us", async () => (await server.statuses("wan")).get("ours.dc2") === 1);
+    await until("Consul sees Kvorum", async () => (await server.statuses("wan")).get("ours.dc2") === 1);
     const theirs = parseServerTags(us.gossip.member("theirs.dc1") ?? assert.fail());
     assert.deepEqual([theirs?.shortName, theirs?.datacenter, theirs?.wanJoinPort], ["theirs", "dc1", undefined]);
-    await until("dc2 is a datacenter", async () => ((await server.get("/v1/catalog/datacenters")) as string[]).includes("dc2"));
+    await until("Consul lists dc2", async () => ((await server.get("/v1/catalog/datacenters")) as string[]).includes("dc2"));
     await nonServer.gossip.join([`${net}.2:8302`, `${net}.1:8302`]);
     assert.equal(us.gossip.member("nobody"), undefined);
     assert.equal((await server.statuses("wan")).has("nobody"), false);

@@ -4,14 +4,14 @@ import { after, before, describe, it } from "node:test";
 import { LAN } from "../../../../src/cluster/gossip/index.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { cannotRun } from "../../../support/missing.ts";
-import { removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { getMemberStatus, startTestMember, type TestGossipMember } from "../../../unit/cluster/gossip/support/pools.ts";
 import { SERF, SerfAgent } from "../../../unit/cluster/gossip/support/serf-agent.ts";
 
 // With LAN timing, failure detection takes 5 to 20 s in small pools, so timeouts are long and the
 // tests share one pool.
-const FAILED_MS = 60_000;
+const FAILURE_TIMEOUT_MS = 60_000;
 
 describe("interoperability with real Serf agents", () => {
   let net = "";
@@ -23,7 +23,7 @@ describe("interoperability with real Serf agents", () => {
   before(async () => {
     if (SERF === undefined) return;
     net = await freeLoopback();
-    directory = scratchFolder("serf");
+    directory = createTempDirectory("serf");
     us = await startTestMember({ name: "us", bind: `${net}.1:8301`, snapshotFile: join(directory, "us.snapshot"), tags: new Map([["role", "web"]]) });
     us.gossip.onQuery((query) => query.respond(Buffer.from(`${query.name} from us`)));
     const serf = (name: string, at: number, ...args: string[]): Promise<SerfAgent> =>
@@ -37,7 +37,7 @@ describe("interoperability with real Serf agents", () => {
     await us[Symbol.asyncDispose]();
     await one.kill();
     await two.kill();
-    removeFolder(directory);
+    removeDirectory(directory);
   });
 
   const test = (name: string, body: () => Promise<void>): void =>
@@ -51,12 +51,12 @@ describe("interoperability with real Serf agents", () => {
     assert.equal(joined, 1);
     assert.deepEqual(errors, [{ address: `${net}.99:8301`, message: `dial tcp ${net}.99:8301: connect: connection refused`, resolved: true }]);
     for (const agent of [one, two])
-      await until(`${agent.name} sees all`, async () => [...(await agent.statuses()).values()].filter((status) => status === "alive").length === 3);
-    await until("we see all", () => us.gossip.members().every(({ status }) => status === "alive") && us.gossip.members().length === 3);
+      await until(`${agent.name} sees all members`, async () => [...(await agent.statuses()).values()].filter((status) => status === "alive").length === 3);
+    await until("Kvorum sees all members", () => us.gossip.members().every(({ status }) => status === "alive") && us.gossip.members().length === 3);
     assert.equal(us.gossip.member("one")?.tags.get("role"), "db");
     assert.deepEqual(await two.getTags("us"), { role: "web" });
     us.gossip.setTags(new Map([["role", "cache"]]));
-    await until("they see our new tags", async () => (await two.getTags("us"))["role"] === "cache");
+    await until("Serf sees Kvorum's new tags", async () => (await two.getTags("us"))["role"] === "cache");
   });
 
   test("delivers events exactly once in both directions", async () => {
@@ -71,7 +71,7 @@ describe("interoperability with real Serf agents", () => {
 
   test("handles queries in both directions with name and tag filters", async () => {
     // Queries use UDP and have a deadline, so retry on slow machines.
-    const { Acks, Responses } = await until("our answer comes in time", async () => {
+    const { Acks, Responses } = await until("Kvorum responds before the deadline", async () => {
       const printed = await one.command("query", "-format=json", "-timeout=3s", "-relay-factor=1", "-tag", "role=ca.*", "who");
       const result = JSON.parse(printed) as { Acks: string[]; Responses: Record<string, string> };
       return result.Acks.length > 0 && Object.keys(result.Responses).length > 0 && result;
@@ -79,7 +79,7 @@ describe("interoperability with real Serf agents", () => {
     assert.deepEqual(Acks, ["us"]);
     assert.deepEqual(Responses, { us: "who from us" });
     const filters = [{ kind: "nodes", names: ["one"] } as const];
-    const answers = await until("their answer comes in time", async () => {
+    const answers = await until("Serf responds before the deadline", async () => {
       const received = new Map<string, string>();
       for await (const { from, ack, payload } of us.gossip.query({ name: "ask", filters, wantAcks: true, relayFactor: 1, timeoutMs: 4_000 })) {
         if (!ack) received.set(from, Buffer.from(payload).toString().trim());
@@ -88,12 +88,12 @@ describe("interoperability with real Serf agents", () => {
       return received.size > 0 && received;
     });
     assert.deepEqual([...answers], [["one", "one says so"]]);
-    await until("all live nodes are reached", async () => /Successfully contacted all live nodes/.test(await one.command("reachability")));
+    await until("all live nodes are reachable", async () => /Successfully contacted all live nodes/.test(await one.command("reachability")));
   });
 
-  test("estimates round trips on both sides", async () => {
-    await until("we have a coordinate of theirs", () => (us.gossip.rttSeconds("one") ?? 0) > 0);
-    await until("they have one of ours", async () => /rtt: [\d.]+ ms/.test(await one.command("rtt", "us", "one")));
+  test("estimates round-trip times on both sides", async () => {
+    await until("Kvorum has Serf's coordinate", () => (us.gossip.rttSeconds("one") ?? 0) > 0);
+    await until("Serf has Kvorum's coordinate", async () => /rtt: [\d.]+ ms/.test(await one.command("rtt", "us", "one")));
   });
 
   test("sees a paused agent refute suspicion, and a killed agent fail and rejoin", async () => {
@@ -102,35 +102,35 @@ describe("interoperability with real Serf agents", () => {
     const accused = await until("agent one is suspected", () => us.gossip.accusations().find(({ name }) => name === "one"));
     one.signal("SIGCONT");
     const suspectedMs = us.platform.clock.now() - accused.sinceMs;
-    await until("it has refuted, or failed", () => !us.gossip.accusations().some(({ name }) => name === "one"));
+    await until("the suspicion is resolved", () => !us.gossip.accusations().some(({ name }) => name === "one"));
     await two.kill();
-    await until("two is failed", () => getMemberStatus(us, "two") === "failed", FAILED_MS);
-    await until("they agree", async () => (await one.statuses()).get("two") === "failed", FAILED_MS);
+    await until("Kvorum sees agent two as failed", () => getMemberStatus(us, "two") === "failed", FAILURE_TIMEOUT_MS);
+    await until("Serf sees agent two as failed", async () => (await one.statuses()).get("two") === "failed", FAILURE_TIMEOUT_MS);
     // A suspicion lasts at least 4 s in this pool. On a slow machine, the agent may have been
     // declared failed.
     if (suspectedMs < 3_000) assert.ok(!us.changes.slice(seen).includes("failed one"));
     await two.restart();
-    await until("two rejoins from its snapshot", () => getMemberStatus(us, "two") === "alive", FAILED_MS);
-    await until("two sees us", async () => (await two.statuses()).get("us") === "alive");
+    await until("two rejoins from its snapshot", () => getMemberStatus(us, "two") === "alive", FAILURE_TIMEOUT_MS);
+    await until("agent two sees Kvorum", async () => (await two.statuses()).get("us") === "alive");
   });
 
   test("is marked failed when killed and rejoins from its snapshot", async () => {
     await us[Symbol.asyncDispose]();
-    await until("one sees us failed", async () => (await one.statuses()).get("us") === "failed", FAILED_MS);
+    await until("Serf sees Kvorum as failed", async () => (await one.statuses()).get("us") === "failed", FAILURE_TIMEOUT_MS);
     us = await startTestMember({ name: "us", bind: `${net}.1:8301`, snapshotFile: join(directory, "us.snapshot") });
-    await until("all see us again", async () => (await one.statuses()).get("us") === "alive" && (await two.statuses()).get("us") === "alive", FAILED_MS);
-    await until("we see all again", () => us.gossip.members().filter(({ status }) => status === "alive").length === 3);
+    await until("both Serf agents see Kvorum again", async () => (await one.statuses()).get("us") === "alive" && (await two.statuses()).get("us") === "alive", FAILURE_TIMEOUT_MS);
+    await until("Kvorum sees all members again", () => us.gossip.members().filter(({ status }) => status === "alive").length === 3);
   });
 
   test("distinguishes left from failed members in both directions and removes pruned ones", async () => {
     two.signal("SIGINT");
     await two.exited();
-    await until("two has left", () => getMemberStatus(us, "two") === "left");
+    await until("agent two has left", () => getMemberStatus(us, "two") === "left");
     const gone = await startTestMember({ name: "gone", bind: `${net}.4:8301` });
     await gone.gossip.join([one.address]);
     await until("one sees the new member", async () => (await one.statuses()).get("gone") === "alive");
     await gone.gossip.leave();
-    await until("one sees it leave", async () => (await one.statuses()).get("gone") === "left");
+    await until("Serf sees the new member leave", async () => (await one.statuses()).get("gone") === "left");
     await gone[Symbol.asyncDispose]();
     await us.gossip.forceLeave("gone", { prune: true });
     await until("it is removed on all nodes", async () => !(await one.statuses()).has("gone") && us.gossip.member("gone") === undefined);
@@ -139,11 +139,11 @@ describe("interoperability with real Serf agents", () => {
 
   test("marks a failed member as left on both sides after force-leave", async () => {
     await two.restart(`-join=${net}.1:8301`);
-    await until("two is back", () => getMemberStatus(us, "two") === "alive", FAILED_MS);
+    await until("agent two is alive again", () => getMemberStatus(us, "two") === "alive", FAILURE_TIMEOUT_MS);
     await two.kill();
-    await until("two is failed", async () => getMemberStatus(us, "two") === "failed" && (await one.statuses()).get("two") === "failed", FAILED_MS);
+    await until("agent two has failed", async () => getMemberStatus(us, "two") === "failed" && (await one.statuses()).get("two") === "failed", FAILURE_TIMEOUT_MS);
     await us.gossip.forceLeave("two");
-    await until("two has left for them", async () => (await one.statuses()).get("two") === "left");
+    await until("Serf sees agent two as left", async () => (await one.statuses()).get("two") === "left");
     assert.equal(getMemberStatus(us, "two"), "left");
   });
 });
@@ -152,8 +152,8 @@ describe("an encrypted pool with real serf agents", () => {
   it("rotates keys from either side without losing members", async (t) => {
     if (SERF === undefined) return cannotRun(t, "the real serf agent, for encrypted gossip pools");
     const net = await freeLoopback();
-    const directory = scratchFolder("serf-keys");
-    t.after(() => removeFolder(directory));
+    const directory = createTempDirectory("serf-keys");
+    t.after(() => removeDirectory(directory));
     const [first, second] = [Buffer.alloc(32, 7), Buffer.alloc(16, 9)];
     await using serf = await SerfAgent.start({ name: "one", host: `${net}.2`, folder: directory, args: [`-encrypt=${first.toString("base64")}`] });
     const file = join(directory, "us.keyring");
@@ -168,23 +168,23 @@ describe("an encrypted pool with real serf agents", () => {
       JSON.stringify(errors),
     );
 
-    await until("both are there", async () => (await serf.statuses()).size === 2 && us.gossip.members().length === 2);
+    await until("both sides see two members", async () => (await serf.statuses()).size === 2 && us.gossip.members().length === 2);
     // Key changes use UDP queries, so retry if a datagram is lost.
-    const retryUntilBothRespond = <T extends { readonly answers: number }>(ask: () => Promise<T>): Promise<T> =>
-      until("both answer", async () => {
-        const result = await ask();
+    const retryUntilBothRespond = <T extends { readonly answers: number }>(query: () => Promise<T>): Promise<T> =>
+      until("both members respond", async () => {
+        const result = await query();
         return result.answers === 2 && result;
       });
     const installed = await retryUntilBothRespond(() => us.gossip.keys.install(second));
     assert.deepEqual([installed.nodes, installed.errors], [2, 0]);
-    await until("they change the primary key", async () =>
+    await until("Serf changes the primary key", async () =>
       /Successfully changed primary key/.test(await serf.command("keys", `-use=${second.toString("base64")}`)),
     );
     assert.equal((await retryUntilBothRespond(() => us.gossip.keys.remove(second))).errors, 2);
     assert.equal((await retryUntilBothRespond(() => us.gossip.keys.remove(first, { relayFactor: 1 }))).errors, 0);
     assert.deepEqual([...(await retryUntilBothRespond(() => us.gossip.keys.list())).keys], [[second.toString("base64"), 2]]);
     const line = new RegExp(`${second.toString("base64").replaceAll("+", "\\+")}\\s+\\[2/2\\]`);
-    await until("they list it", async () => line.test(await serf.command("keys", "-list")));
+    await until("Serf lists the new key", async () => line.test(await serf.command("keys", "-list")));
     assert.deepEqual(JSON.parse((await us.platform.files.read(file))?.toString() ?? ""), [second.toString("base64")]);
     assert.equal(us.gossip.encrypted, true);
   });

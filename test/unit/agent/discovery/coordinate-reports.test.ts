@@ -5,13 +5,13 @@ import { CoordinateReporter, toAgentMember } from "../../../../src/agent/discove
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { Coordinate } from "../../../../src/lib/util/network-coordinate.ts";
 import type { Backend } from "../../../../src/model/index.ts";
-import { HandClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/hand-clock.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
 
 const COORDINATE: Coordinate = { vec: [0, 0, 0, 0, 0, 0, 0, 0], error: 1.5, adjustment: 0, height: 1e-5 };
 
 function start(options: { readonly members?: number; readonly failing?: boolean; readonly known?: boolean } = {}) {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const sent: unknown[] = [];
   const call = async (method: string, request: object) => {
     sent.push([method, request]);
@@ -33,38 +33,38 @@ function start(options: { readonly members?: number; readonly failing?: boolean;
 describe("CoordinateReporter", () => {
   it("sends an update after one to two intervals", async () => {
     const { clock, sent } = start();
-    clock.turn(29_998);
+    clock.advanceTo(29_998);
     assert.deepEqual(sent, []);
-    clock.turn(29_999);
+    clock.advanceTo(29_999);
     assert.deepEqual(sent, [["Coordinate.Update", { update: { node: "n1", segment: "", coord: COORDINATE }, options: { datacenter: "", token: "" } }]]);
     await setImmediate();
-    clock.turn(60_000);
+    clock.advanceTo(60_000);
     assert.equal(sent.length, 2);
   });
 
   it("sends updates less often in a large pool", () => {
     const { clock, sent } = start({ members: 6_400 });
-    clock.turn(199_998);
+    clock.advanceTo(199_998);
     assert.equal(sent.length, 0);
-    clock.turn(199_999);
+    clock.advanceTo(199_999);
     assert.equal(sent.length, 1);
   });
 
   it("continues after a failure and stops when disposed", async () => {
     const { clock, sent, reports } = start({ failing: true });
     for (const at of [30_000, 60_000]) {
-      clock.turn(at);
+      clock.advanceTo(at);
       await setImmediate();
     }
     assert.equal(sent.length, 2);
     reports[Symbol.dispose]();
-    clock.turn(200_000);
+    clock.advanceTo(200_000);
     assert.equal(sent.length, 2);
   });
 
   it("sends nothing while there is no coordinate", () => {
     const { clock, sent } = start({ known: false });
-    clock.turn(30_000);
+    clock.advanceTo(30_000);
     assert.deepEqual(sent, []);
   });
 });

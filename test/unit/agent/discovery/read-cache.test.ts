@@ -3,8 +3,8 @@ import { describe, it } from "node:test";
 import { ReadCache } from "../../../../src/agent/discovery/index.ts";
 import { CACHE_ENTRIES_MAX, CACHE_MAX_BYTES, CACHE_REAUTHORIZE_WAIT_MS, CACHE_TTL_MS } from "../../../../src/agent/discovery/limits.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import type { Backend, MethodName, RequestOf } from "../../../../src/model/index.ts";
-import { HandClock } from "../../../support/hand-clock.ts";
+import type { Backend, MethodName, MethodRequest } from "../../../../src/model/index.ts";
+import { ManualClock } from "../../../support/hand-clock.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
 
 const READ = { datacenter: "", token: "", consistency: "default", maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
@@ -51,10 +51,10 @@ function turn(): Promise<void> {
 }
 
 function createFixture(acl?: { readonly defaultToken: () => string; readonly tokenTtlMs: number }) {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const backend = new ManualBackend();
   const cache = new ReadCache({ backend, acl, clock, random: { int: () => 0, bytes: (count) => new Uint8Array(count) }, logger: new TestLog().logger });
-  const services = (options: Partial<RequestOf<"Catalog.Services">["options"]> = {}, freshness = ANY) =>
+  const services = (options: Partial<MethodRequest<"Catalog.Services">["options"]> = {}, freshness = ANY) =>
     cache.get("Catalog.Services", { nodeMeta: {}, options: { ...READ, ...options } }, freshness, ignore);
   const datacenters = (freshness = ANY) => cache.get("Catalog.Datacenters", {}, freshness, ignore);
   return { clock, backend, cache, services, datacenters };
@@ -75,7 +75,7 @@ describe("ReadCache", () => {
         [false, 0, 5],
       ],
     );
-    clock.turn(1);
+    clock.advanceTo(1);
     assert.deepEqual(
       backend.asked.map(({ request }) => [request.options?.minIndex, request.options?.consistency]),
       [
@@ -93,10 +93,10 @@ describe("ReadCache", () => {
     const first = services();
     await backend.answer(tagsAt(5));
     await first;
-    clock.turn(1);
+    clock.advanceTo(1);
 
     const late = services({ minIndex: 5, maxWaitMs: 1_000 });
-    clock.turn(1_001);
+    clock.advanceTo(1_001);
     assert.equal((await late).answer.meta.index, 5);
     const waiting = services({ minIndex: 5, maxWaitMs: 1_000 });
     await backend.answer(tagsAt(6));
@@ -108,13 +108,13 @@ describe("ReadCache", () => {
     const first = services();
     await backend.answer(tagsAt(5));
     await first;
-    clock.turn(1);
+    clock.advanceTo(1);
     await backend.fail();
-    clock.turn(101);
+    clock.advanceTo(101);
 
     const { hit, ageMs } = await services();
     assert.deepEqual([hit, ageMs], [true, 100]);
-    clock.turn(60_000);
+    clock.advanceTo(60_000);
     await backend.answer(tagsAt(6));
     assert.equal((await services()).ageMs, 0);
   });
@@ -135,7 +135,7 @@ describe("ReadCache", () => {
     const first = datacenters();
     await backend.answer(["dc1"]);
     assert.equal((await first).hit, false);
-    clock.turn(2_500);
+    clock.advanceTo(2_500);
 
     assert.deepEqual(await datacenters(), { answer: ["dc1"], hit: true, ageMs: 2_500 });
     assert.equal((await datacenters({ ...ANY, maxAgeMs: 3_000 })).hit, true);
@@ -155,7 +155,7 @@ describe("ReadCache", () => {
     const first = services();
     await backend.answer(tagsAt(5));
     await first;
-    clock.turn(CACHE_TTL_MS + 20 * 60_000);
+    clock.advanceTo(CACHE_TTL_MS + 20 * 60_000);
     assert.deepEqual([cache.size, backend.cancelled], [0, 1]);
 
     for (let at = 0; at < CACHE_ENTRIES_MAX + 3; at++) {
@@ -188,11 +188,11 @@ describe("ReadCache limits", () => {
   it("serves the cached response when the servers cannot authorize the token again", async () => {
     const { backend, clock, services } = createFixture({ defaultToken: () => "t", tokenTtlMs: 30_000 });
     await Promise.all([services(), backend.answer(tagsAt(5))]);
-    clock.turn(30_000);
+    clock.advanceTo(30_000);
     await Promise.all([services().then(({ hit }) => assert.ok(hit)), backend.fail()]);
-    clock.turn(60_000);
+    clock.advanceTo(60_000);
     const unanswered = services();
-    clock.turn(60_000 + CACHE_REAUTHORIZE_WAIT_MS);
+    clock.advanceTo(60_000 + CACHE_REAUTHORIZE_WAIT_MS);
     assert.deepEqual((await unanswered).answer, tagsAt(5));
   });
 });

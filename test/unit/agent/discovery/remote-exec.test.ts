@@ -3,11 +3,11 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { RemoteExec } from "../../../../src/agent/discovery/index.ts";
-import { realPlatform } from "../../../../src/lib/platform/index.ts";
+import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { byteStringToUtf8, bytesToByteString, utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import type { Backend, RequestOf } from "../../../../src/model/index.ts";
-import { isAlive, removeFolder, scratchFolder } from "../../../support/processes.ts";
+import type { Backend, MethodRequest } from "../../../../src/model/index.ts";
+import { isAlive, removeDirectory, createTempDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 
 /** A fake KV store whose keys are locked by one session. Set `gone` to end the session. */
@@ -18,10 +18,10 @@ class FakeKvStore {
 
   async #call(method: string, request: unknown): Promise<unknown> {
     if (method === "KV.Get") {
-      const value = this.values.get(byteStringToUtf8((request as RequestOf<"KV.Get">).key));
+      const value = this.values.get(byteStringToUtf8((request as MethodRequest<"KV.Get">).key));
       return { value: value === undefined ? undefined : { value: utf8ToByteString(value) } };
     }
-    const { write } = request as RequestOf<"KV.Apply">;
+    const { write } = request as MethodRequest<"KV.Apply">;
     assert.equal(write.verb, "lock");
     if (write.verb !== "lock" || this.gone) return false;
     assert.equal(write.session, "s1");
@@ -45,17 +45,17 @@ describe("RemoteExec", () => {
 
   beforeEach(() => {
     scope = new Scope();
-    folder = scratchFolder("exec");
+    folder = createTempDirectory("exec");
     log.length = 0;
     keys = new FakeKvStore();
-    const platform = realPlatform(scope, { log: { level: "trace", write: (text) => void log.push(text) } });
+    const platform = createRealPlatform(scope, { log: { level: "trace", write: (text) => void log.push(text) } });
     exec = scope.use(
       new RemoteExec({ nodeName: "n1", backend: keys.backend, clock: platform.clock, processes: platform.processes, logger: platform.log.logger }),
     );
   });
   afterEach(async () => {
     await scope[Symbol.asyncDispose]();
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
   const submitJob = (job: object | string, id = "e1"): void => {

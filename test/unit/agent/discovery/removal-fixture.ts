@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after } from "node:test";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { type Backend, type RequestOf, translateCutoffs } from "../../../../src/model/index.ts";
+import { type Backend, type MethodRequest, translateCutoffs } from "../../../../src/model/index.ts";
 import { until } from "../../../support/until.ts";
 import { assertDone, StoreHarness } from "../../server/state/harness.ts";
 import { SteppedClock } from "./stepped-clock.ts";
@@ -121,12 +121,12 @@ export class RemovalFixture {
     if (method === "Catalog.NodeServices") return { value: store.catalog.nodeServices(NODE.node).value };
     if (method === "Health.Node") return { value: store.health.node(NODE.node).value };
     if (method === "Catalog.Register") return this.#register(request);
-    const { byOwner, serviceId, checkId } = request as RequestOf<"Catalog.Deregister">;
+    const { byOwner, serviceId, checkId } = request as MethodRequest<"Catalog.Deregister">;
     assert(method === "Catalog.Deregister" && byOwner === true, "an agent must deregister with byOwner set");
     return assertDone(this.#bench.run("catalog.deregister", { node: NODE.node, serviceId, checkId }));
   }
 
-  #register({ registration, heeds, sentAt }: RequestOf<"Catalog.Register">): unknown {
+  #register({ registration, heeds, sentAt }: MethodRequest<"Catalog.Register">): unknown {
     if (heeds === undefined) return assertDone(this.#bench.run("catalog.register", registration));
     const outcome = this.#bench.run("catalog.sync", { registration, heeds: translateCutoffs(heeds, sentAt, this.#leaderTime) });
     assertDone(outcome);

@@ -1,9 +1,9 @@
 import { LocalAgent, type LocalAgentOptions, type LocalAgentSettings } from "../../../../src/agent/discovery/index.ts";
 import { EMPTY_CHECK_DEFINITION } from "../../../../src/agent/discovery/sidecar.ts";
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
-import type { Network, ProcessRequest, ProcessResult, WebAnswer, WebRequest } from "../../../../src/lib/platform/index.ts";
+import type { Network, ProcessRequest, ProcessResult, WebResponse, WebRequest } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import type { Backend, CatalogNode, Check, CheckDefinition, RequestOf, ServiceDefinition, ServiceInstance } from "../../../../src/model/index.ts";
+import type { Backend, CatalogNode, Check, CheckDefinition, MethodRequest, ServiceDefinition, ServiceInstance } from "../../../../src/model/index.ts";
 import { TestLog } from "../../api/consul/scripted-backend.ts";
 import { SteppedClock } from "./stepped-clock.ts";
 
@@ -47,7 +47,7 @@ export class OneNodeCatalog {
     }
   }
 
-  #register({ registration: { node, service, checks } }: RequestOf<"Catalog.Register">): void {
+  #register({ registration: { node, service, checks } }: MethodRequest<"Catalog.Register">): void {
     this.node = node;
     if (service !== undefined) this.services.set(service.id, service);
     for (const check of checks) {
@@ -58,7 +58,7 @@ export class OneNodeCatalog {
     this.writes.push([service?.id ?? "", ...checks.map(({ checkId, status }) => `${checkId}=${status}`)].join(" ").trim() || "node");
   }
 
-  #deregister({ serviceId, checkId }: RequestOf<"Catalog.Deregister">): void {
+  #deregister({ serviceId, checkId }: MethodRequest<"Catalog.Deregister">): void {
     this.services.delete(serviceId);
     this.checks.delete(checkId);
     for (const check of [...this.checks.values()]) if (serviceId !== "" && check.serviceId === serviceId) this.checks.delete(check.checkId);
@@ -100,7 +100,7 @@ export async function startAgent(
     readonly settings?: Partial<LocalAgentSettings>;
     readonly definitions?: LocalAgentOptions["definitions"];
     readonly members?: number;
-    readonly web?: (url: string, request: WebRequest) => Promise<Partial<WebAnswer>>;
+    readonly web?: (url: string, request: WebRequest) => Promise<Partial<WebResponse>>;
     readonly run?: (command: readonly string[], request: ProcessRequest) => Promise<ProcessResult>;
     readonly int?: (below: number) => number;
   } = {},

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { ENGINE_LOST_MS } from "../../../../src/agent/tasks/limits.ts";
 import { type NodeDescription, type TaskRow, taskName } from "../../../../src/model/index.ts";
-import { removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
 import { SkippingClock } from "../../../support/skipping-clock.ts";
 import { MockEngine } from "./mock-engine.ts";
 import { TestNode } from "./node.ts";
@@ -15,11 +15,11 @@ describe("a node with an unusable engine", { timeout: 120_000 }, () => {
   let servers: FakeServers;
   let clock: SkippingClock;
   beforeEach(() => {
-    directory = scratchFolder("outage");
+    directory = createTempDirectory("outage");
     servers = new FakeServers();
     clock = new SkippingClock();
   });
-  afterEach(() => removeFolder(directory));
+  afterEach(() => removeDirectory(directory));
 
   const descriptions = (): readonly NodeDescription[] => servers.reports.flatMap(({ description }) => description ?? []);
   const reason = (): string | undefined => descriptions().at(-1)?.MissingCapabilities?.containers?.reason;

@@ -4,15 +4,15 @@ import type { SharedNetworks } from "../../../../src/agent/tasks/interfaces.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { JsonObject } from "../../../../src/lib/util/json.ts";
 import { type NetworkRow, taskName } from "../../../../src/model/index.ts";
-import { removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { MockEngine } from "./mock-engine.ts";
 import { TestNode } from "./node.ts";
 import { FakeServers, task } from "./servers.ts";
 
 describe("container tasks", () => {
-  const directory = scratchFolder("engine");
-  after(() => removeFolder(directory));
+  const directory = createTempDirectory("engine");
+  after(() => removeDirectory(directory));
 
   it("starts containers concurrently with a minimal number of requests", async () => {
     await using engine = await MockEngine.start(directory);

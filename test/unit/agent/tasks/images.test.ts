@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { REGISTRY_TIMEOUT_MS } from "../../../../src/agent/tasks/limits.ts";
 import type { TaskRow, TaskStatus } from "../../../../src/model/index.ts";
-import { removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
 import { SkippingClock } from "../../../support/skipping-clock.ts";
 import { until } from "../../../support/until.ts";
 import { MockEngine } from "./mock-engine.ts";
@@ -18,7 +18,7 @@ describe("pulling images", { timeout: 120_000 }, () => {
   let engine: MockEngine;
   let node: TestNode;
   beforeEach(async () => {
-    directory = scratchFolder("images");
+    directory = createTempDirectory("images");
     servers = new FakeServers();
     clock = new SkippingClock();
     engine = await MockEngine.start(directory);
@@ -27,7 +27,7 @@ describe("pulling images", { timeout: 120_000 }, () => {
   afterEach(async () => {
     await node[Symbol.asyncDispose]();
     await engine[Symbol.asyncDispose]();
-    removeFolder(directory);
+    removeDirectory(directory);
   });
 
   function assign(Image: string, more: Partial<TaskRow> = {}): string {

@@ -1,5 +1,5 @@
 import { type Runner, type RunnerOptions, startRunner, type TaskInstance } from "../../../../src/agent/tasks/index.ts";
-import { type Clock, realPlatform } from "../../../../src/lib/platform/index.ts";
+import { type Clock, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { type FakeServers, NODE } from "./servers.ts";
 
@@ -25,7 +25,7 @@ export class TestNode implements AsyncDisposable {
       readonly nodeId?: string;
     },
   ) {
-    const platform = realPlatform(this.scope, { log: { level: "debug", write: (line) => this.log.push(line) } });
+    const platform = createRealPlatform(this.scope, { log: { level: "debug", write: (line) => this.log.push(line) } });
     this.runner = startRunner(this.scope, {
       nodeId: options.nodeId ?? NODE,
       platform: { ...platform, clock: options.clock ?? platform.clock },

@@ -7,17 +7,17 @@ import { ProcessOutput } from "../../../../src/agent/tasks/process/output.ts";
 import { type StreamContent, StreamFile } from "../../../../src/agent/tasks/process/stream-file.ts";
 import { RealGrowingFiles } from "../../../../src/lib/platform/growing-files.ts";
 import { FALLOC_FL_COLLAPSE_RANGE } from "../../../../src/lib/platform/linux.ts";
-import { systemCalls } from "../../../../src/lib/platform/system-calls.ts";
-import { HandClock } from "../../../support/hand-clock.ts";
+import { loadSystemCalls } from "../../../../src/lib/platform/system-calls.ts";
+import { ManualClock } from "../../../support/hand-clock.ts";
 import { cannotRun } from "../../../support/missing.ts";
-import { removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
 
 const MB = 1024 * 1024;
 const LINE_END = 10;
 
 describe("process log files", () => {
-  const directory = scratchFolder("output");
-  after(() => removeFolder(directory));
+  const directory = createTempDirectory("output");
+  after(() => removeDirectory(directory));
   /** The complete output as numbered lines, so offsets in the log match offsets in this buffer. */
   const all = spawnSync("seq", ["4000000"], { maxBuffer: 64 * MB }).stdout;
   let path = "";
@@ -27,7 +27,7 @@ describe("process log files", () => {
     path = join(directory, `${++count}`);
     writeFileSync(path, Buffer.alloc(MB));
     const file = openSync(path, "r+");
-    canCollapse = (await (await systemCalls())?.fallocate(file, FALLOC_FL_COLLAPSE_RANGE, 0, MB / 2)) === 0;
+    canCollapse = (await (await loadSystemCalls())?.fallocate(file, FALLOC_FL_COLLAPSE_RANGE, 0, MB / 2)) === 0;
     closeSync(file);
     writeFileSync(path, "");
   });
@@ -39,7 +39,7 @@ describe("process log files", () => {
 
   it("loses no output from a program that writes continuously", async (t) => {
     if (!canCollapse) return cannotRun(t, "a file system with FALLOC_FL_COLLAPSE_RANGE, and the package koffi");
-    const file = new StreamFile({ clock: new HandClock(), files: new RealGrowingFiles() }, path);
+    const file = new StreamFile({ clock: new ManualClock(), files: new RealGrowingFiles() }, path);
     const output = openSync(path, "a");
     writeFileSync(`${path}.all`, all);
     const program = spawn("dd", [`if=${path}.all`, "bs=100"], { stdio: ["ignore", output, "ignore"] });
@@ -72,11 +72,11 @@ describe("process log files", () => {
         return -1;
       };
       const files = way === "the file is truncated" ? new RealGrowingFiles(async () => ({ fallocate })) : new RealGrowingFiles();
-      const clock = new HandClock();
+      const clock = new ManualClock();
       const file = new StreamFile({ clock, files }, path);
       const times: { readonly from: number; readonly at: number }[] = [];
       const writeAt = async (at: number, bytes: number): Promise<void> => {
-        clock.turn(at);
+        clock.advanceTo(at);
         times.push({ from: written, at });
         write(bytes);
         await file.recordTimestamp();
@@ -112,7 +112,7 @@ describe("process log files", () => {
     writeFileSync(`${path}.1.times`, "0 10\n4 20\n");
     writeFileSync(path, "o\nthree\n");
     writeFileSync(`${path}.times`, "0 20\n2 30\n");
-    const file = new StreamFile({ clock: new HandClock(), files: new RealGrowingFiles() }, path);
+    const file = new StreamFile({ clock: new ManualClock(), files: new RealGrowingFiles() }, path);
     const { from, bytes, notes } = await file.read();
     assert.equal(bytes.toString(), "one\ntwo\nthree\n");
     assert.deepEqual(
@@ -145,7 +145,7 @@ describe("process log files", () => {
       writeFileSync(join(own, file), texts[file]);
       writeFileSync(join(own, `${file}.times`), times[file]);
     }
-    const output = new ProcessOutput({ clock: new HandClock(), files: new RealGrowingFiles(), folder: own });
+    const output = new ProcessOutput({ clock: new ManualClock(), files: new RealGrowingFiles(), folder: own });
     const options = { stdout: true, stderr: true, tail: -1, sinceMs: 0, untilMs: 0, follow: false };
     const lines: string[] = [];
     for await (const some of output.lines(options, { isOver: async () => true, signal: new AbortController().signal }))

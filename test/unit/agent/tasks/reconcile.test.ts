@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, it } from "node:test";
 import { taskLabels } from "../../../../src/agent/tasks/labels.ts";
 import { RECONCILE_INTERVAL_MS } from "../../../../src/agent/tasks/limits.ts";
 import { type TaskRow, taskName } from "../../../../src/model/index.ts";
-import { removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
 import { SkippingClock } from "../../../support/skipping-clock.ts";
 import { until } from "../../../support/until.ts";
 import { MockEngine } from "./mock-engine.ts";
@@ -17,13 +17,13 @@ describe("reconciliation of containers", { timeout: 120_000 }, () => {
   let servers: FakeServers;
   let engine: MockEngine;
   beforeEach(async () => {
-    folder = scratchFolder("reconcile");
+    folder = createTempDirectory("reconcile");
     servers = new FakeServers();
     engine = await MockEngine.start(folder);
   });
   afterEach(async () => {
     await engine[Symbol.asyncDispose]();
-    removeFolder(folder);
+    removeDirectory(folder);
   });
 
   async function run(on: FakeServers, more: Partial<TaskRow> = {}): Promise<TaskRow> {

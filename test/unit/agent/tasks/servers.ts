@@ -1,5 +1,5 @@
 import type { RunnerClient } from "../../../../src/agent/tasks/index.ts";
-import type { Assignments, NodeReport, Read, TaskRow, TaskState, TaskStatus } from "../../../../src/model/index.ts";
+import type { Assignments, NodeReport, ReadResponse, TaskRow, TaskState, TaskStatus } from "../../../../src/model/index.ts";
 import { until } from "../../../support/until.ts";
 
 export const NODE = "node00000000000000000test1";
@@ -15,7 +15,7 @@ export class FakeServers implements RunnerClient {
   #index = 1;
   readonly #waiting = new Set<() => void>();
 
-  async assignments(minIndex: number, signal: AbortSignal): Promise<Read<Assignments>> {
+  async assignments(minIndex: number, signal: AbortSignal): Promise<ReadResponse<Assignments>> {
     while (!signal.aborted && (this.#index <= minIndex || this.away)) {
       await new Promise<void>((resolve) => {
         this.#waiting.add(resolve);

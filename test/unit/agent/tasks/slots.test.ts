@@ -3,7 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, describe, it } from "node:test";
 import type { TaskRow } from "../../../../src/model/index.ts";
-import { removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { TestNode } from "./node.ts";
 import { FakeServers, task } from "./servers.ts";
@@ -20,8 +20,8 @@ const SUCCESSIONS: Readonly<Record<string, (servers: FakeServers, old: TaskRow, 
 };
 
 describe("the runner", () => {
-  const directory = scratchFolder("slots");
-  after(() => removeFolder(directory));
+  const directory = createTempDirectory("slots");
+  after(() => removeDirectory(directory));
 
   for (const [number, [name, replace]] of Object.entries(SUCCESSIONS).entries()) {
     it(`waits for the end of a predecessor that ${name}`, async () => {

@@ -5,11 +5,11 @@ import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { decodeWatches, Watches } from "../../../../src/agent/watch/index.ts";
-import { type RealPlatform, realPlatform } from "../../../../src/lib/platform/index.ts";
+import { type RealPlatform, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { JsonObject, JsonValue } from "../../../../src/lib/util/json.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import { isAlive, removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { isAlive, removeDirectory, createTempDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 
 /** A fake agent that serves one value and supports blocking queries. */
@@ -46,15 +46,15 @@ describe("agent watches", () => {
   const log: string[] = [];
 
   beforeEach(() => {
-    directory = scratchFolder("watches");
+    directory = createTempDirectory("watches");
     scope = new Scope();
     log.length = 0;
-    platform = realPlatform(scope, { log: { level: "trace", write: (text) => void log.push(text) } });
+    platform = createRealPlatform(scope, { log: { level: "trace", write: (text) => void log.push(text) } });
     agent = new FakeAgent();
   });
   afterEach(async () => {
     await scope[Symbol.asyncDispose]();
-    removeFolder(directory);
+    removeDirectory(directory);
   });
 
   async function startWatches(definitions: readonly JsonObject[], dataDir = ""): Promise<Watches> {

@@ -2,18 +2,18 @@ import assert from "node:assert/strict";
 import type { IncomingMessage } from "node:http";
 import { describe, it } from "node:test";
 import type { CallerPolicy } from "../../../../src/api/callers/index.ts";
-import { handle } from "../../../../src/api/consul/access.ts";
-import { emptyAnswer } from "../../../../src/api/consul/answer.ts";
+import { handleRoute } from "../../../../src/api/consul/access.ts";
+import { emptyResponse } from "../../../../src/api/consul/route-response.ts";
 import { Call, type CallSource } from "../../../../src/api/consul/call.ts";
 import { Query } from "../../../../src/api/consul/query.ts";
-import { resolve } from "../../../../src/api/consul/resolve.ts";
+import { resolveRequestTarget } from "../../../../src/api/consul/resolve.ts";
 import type { Route, RouteContext } from "../../../../src/api/consul/route.ts";
 import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { RouteTable } from "../../../../src/api/consul/table.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { parseCidrs } from "../../../../src/lib/util/subnet.ts";
-import { classOfRoute, type RouteClass } from "../../../e2e/cluster/gate/classification.ts";
-import { sampleFor } from "../../../e2e/cluster/gate/http-samples.ts";
+import { classifyRoute, type RouteClass } from "../../../e2e/cluster/gate/classification.ts";
+import { buildSampleRequest } from "../../../e2e/cluster/gate/http-samples.ts";
 
 const TARGETS = { server: { address: "192.0.2.1", serverAddress: "192.0.2.1:8300" }, ids: { session: "s", query: "q", node: "n", task: "t" } };
 const TABLE = new RouteTable(ROUTES);
@@ -44,7 +44,7 @@ const withToken = (caller: Caller, token: string): Caller => ({ ...caller, heade
 
 /** Sends a request through the router and the access checks, to a handler that does nothing. */
 async function isAllowed(callers: CallerPolicy, { address, headers = {} }: Caller, method: string, url: string): Promise<boolean> {
-  const resolved = resolve(url, TABLE);
+  const resolved = resolveRequestTarget(url, TABLE);
   assert.ok(resolved.kind === "endpoint", url);
   const route = (resolved.endpoint.byMethod.get(method) ?? resolved.endpoint.otherwise) as Route;
   const socket = { remoteAddress: address, remotePort: 40_000, localAddress: "192.0.2.1", localPort: 8500 };
@@ -52,7 +52,7 @@ async function isAllowed(callers: CallerPolicy, { address, headers = {} }: Calle
   const source = { method, url, request, header: (name: string) => headers[name] ?? "" } as CallSource;
   const context = { callers, config: { accessControl: false } } as RouteContext;
   try {
-    await handle({ ...route, handle: () => emptyAnswer(200) }, new Call({ ...resolved, query: Query.NONE }, source), context);
+    await handleRoute({ ...route, handle: () => emptyResponse(200) }, new Call({ ...resolved, query: Query.NONE }, source), context);
     return true;
   } catch (error) {
     if (error instanceof KvorumError && error.code === "permission-denied") return false;
@@ -81,8 +81,8 @@ describe("every HTTP route", () => {
   for (const [who, policy, caller, allowed] of matrix)
     it(`is limited to the classes ${allowed.join(", ")} for ${who}`, async () => {
       for (const route of ROUTES) {
-        const actual = await isAllowed(policy, caller, route.method === "*" ? "PATCH" : route.method, sampleFor(route, TARGETS).target);
-        assert.equal(actual, allowed.includes(classOfRoute(route)), `${route.method} ${route.path}`);
+        const actual = await isAllowed(policy, caller, route.method === "*" ? "PATCH" : route.method, buildSampleRequest(route, TARGETS).target);
+        assert.equal(actual, allowed.includes(classifyRoute(route)), `${route.method} ${route.path}`);
       }
     });
 });

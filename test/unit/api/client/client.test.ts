@@ -16,24 +16,24 @@ describe("parseEndpoint", () => {
     [":8500", { kind: "tcp", host: "127.0.0.1", port: 8500, secure: false, origin: "http://:8500", basePath: "" }],
     ["unix:///run/k.sock", { kind: "unix", path: "/run/k.sock", origin: "http://127.0.0.1", basePath: "" }],
   ];
-  it("reads what asks for TLS", () => {
+  it("enables TLS based on the scheme or the ssl option", () => {
     assert.deepEqual(parseEndpoint("https://h"), { kind: "tcp", host: "h", port: 443, secure: true, origin: "https://h", basePath: "" });
     assert.deepEqual(parseEndpoint("h:1", true), { kind: "tcp", host: "h", port: 1, secure: true, origin: "https://h:1", basePath: "" });
     assert.deepEqual(parseEndpoint("http://h:1", true), { kind: "tcp", host: "h", port: 1, secure: false, origin: "http://h:1", basePath: "" });
   });
 
-  for (const [text, endpoint] of good) it(`reads ${text}`, () => assert.deepEqual(parseEndpoint(text), endpoint));
+  for (const [text, endpoint] of good) it(`parses ${text}`, () => assert.deepEqual(parseEndpoint(text), endpoint));
 
   for (const [text, ssl, message] of [
     ["ftp://h", false, /Unknown protocol scheme: ftp/],
     ["a:b:c", false, /neither host:port nor a URL/],
   ] as const) {
-    it(`refuses ${text}${ssl ? " with TLS wanted" : ""}`, () => assert.throws(() => parseEndpoint(text, ssl), { code: "config", message }));
+    it(`rejects ${text}${ssl ? " with TLS enabled" : ""}`, () => assert.throws(() => parseEndpoint(text, ssl), { code: "config", message }));
   }
 });
 
 describe("clientOptionsOf", () => {
-  it("takes our own names before Consul's, and nothing from empty ones", () => {
+  it("prefers KVORUM_ variables to CONSUL_ variables and ignores empty ones", () => {
     const options = clientOptionsOf({ CONSUL_HTTP_ADDR: "a:1", KVORUM_HTTP_ADDR: "b:2", CONSUL_HTTP_TOKEN: "", CONSUL_HTTP_AUTH: "u:p", CONSUL_HTTP_SSL: "1" });
     assert.deepEqual(options, { address: "b:2", auth: "u:p", ssl: true });
   });
@@ -73,13 +73,13 @@ describe("Client", () => {
     server.close();
   });
 
-  it("adds datacenter and authentication, sorts the query, leaves out what is not said", async () => {
+  it("adds the datacenter and credentials, sorts the query and omits unset parameters", async () => {
     using client = new Client({ address: `${address}/base`, datacenter: "two", auth: "u:p" });
-    const answer = await client.json("GET", "/x", { query: { z: 1, a: "ü&", flag: true, no: false, none: undefined } });
-    assert.deepEqual({ ...(answer as object) }, { url: "/base/x?a=%C3%BC%26&dc=two&flag=&z=1", auth: `Basic ${Buffer.from("u:p").toString("base64")}` });
+    const response = await client.json("GET", "/x", { query: { z: 1, a: "ü&", flag: true, no: false, none: undefined } });
+    assert.deepEqual({ ...(response as object) }, { url: "/base/x?a=%C3%BC%26&dc=two&flag=&z=1", auth: `Basic ${Buffer.from("u:p").toString("base64")}` });
   });
 
-  it("keeps flags of 64 bits, bytes and the index of an entry", async () => {
+  it("preserves an entry's 64-bit flags, binary value and index", async () => {
     using client = new Client({ address });
     const { value, index } = await new KvClient(client).get("big", { index: "5", wait: "1s", consistent: true });
     assert.equal(value?.flags, 18446744073709551615n);
@@ -87,17 +87,17 @@ describe("Client", () => {
     assert.equal(index, "12");
   });
 
-  it("sends a stream as it comes", async () => {
+  it("streams the request body", async () => {
     using client = new Client({ address });
     async function* chunks(): AsyncGenerator<Uint8Array> {
       for (let at = 0; at < 50; at++) yield Buffer.alloc(100_000, at);
     }
-    const answer = await client.ask("PUT", "/echo", { body: chunks() });
-    assert.equal(answer.body.length, 5_000_000);
-    assert.equal(answer.body[4_999_999], 49);
+    const response = await client.ask("PUT", "/echo", { body: chunks() });
+    assert.equal(response.body.length, 5_000_000);
+    assert.equal(response.body[4_999_999], 49);
   });
 
-  it("tells a status that was not wanted, with the answer's text", async () => {
+  it("reports an unexpected status with the response body", async () => {
     using client = new Client({ address });
     await assert.rejects(client.ask("GET", "/fail"), { name: "StatusError", status: 500, message: /^Unexpected response code: 500 \(/ });
     assert.equal((await client.call("GET", "/fail")).status, 500);
@@ -109,13 +109,13 @@ describe("Client", () => {
     ["/slow", /^Get "http:\/\/127\.0\.0\.1:\d+\/slow": context deadline exceeded$/],
   ];
   for (const [path, message] of broken) {
-    it(`tells a connection that broke: ${path}`, async () => {
+    it(`reports a failed connection: ${path}`, async () => {
       using client = new Client({ address });
       await assert.rejects(client.call("GET", path, { timeoutMs: path === "/slow" ? 500 : 60_000 }), { name: "TransportError", code: "unavailable", message });
     });
   }
 
-  it("tells that nobody is there, by TCP and on a socket", async () => {
+  it("reports a failure to connect over TCP or a Unix socket", async () => {
     using client = new Client({ address: "127.0.0.1:1" });
     await assert.rejects(client.call("PUT", "/x"), { message: 'Put "http://127.0.0.1:1/x": dial tcp 127.0.0.1:1: connect: connection refused' });
     await assert.rejects(client.call("PUT", "/x"), isConnectionRefused);

@@ -7,7 +7,7 @@ import { ScriptedBackend, TestLog, testOptions } from "./scripted-backend.ts";
 import { get, put, start } from "./started.ts";
 
 describe("the audit log", () => {
-  it("tells who changed what, and whose reading was refused, but no token", async () => {
+  it("records writes and denied reads with the accessor ID, but never the token", async () => {
     const records: AuditRecord[] = [];
     const { platform } = testOptions(new ScriptedBackend({}), {}, new TestLog());
     const access = { authorizer: async () => createAuthorizer([], "deny", { accessorId: "7c5a" }), setToken: async () => undefined };
@@ -17,7 +17,7 @@ describe("the audit log", () => {
     await get(port, "/v1/kv/read");
     await put(port, "/v1/kv/a%20b?token=secret", "x");
     await get(port, "/v1/agent/self?token=secret");
-    await until("both are written down", () => records.length === 2);
+    await until("both requests are recorded", () => records.length === 2);
     assert.deepEqual(
       records.map(({ method, path, accessorId, status }) => ({ method, path, accessorId, status })),
       [

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
-import { type HttpServer, type ReadCachePort, startHttp } from "../../../../src/api/consul/index.ts";
+import { type HttpServer, type AgentReadCache, startHttp } from "../../../../src/api/consul/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import type { CheckedInstance, RequestOf } from "../../../../src/model/index.ts";
+import type { CheckedInstance, MethodRequest } from "../../../../src/model/index.ts";
 import { sampleCheck } from "../../../support/samples.ts";
 import { META, NODE, type Script, ScriptedBackend, testOptions } from "./scripted-backend.ts";
 
@@ -11,16 +11,19 @@ after(async () => {
   for (const server of open) await server[Symbol.asyncDispose]();
 });
 
-type Wish = Parameters<ReadCachePort["get"]>[2];
+type CacheDirectives = Parameters<AgentReadCache["get"]>[2];
 
-/** A door whose cache has everything, three and a half seconds old, and writes down what was wanted of it. */
+/**
+ * Starts a server whose cache always has a 3.5 s old entry and records the cache directives it
+ * receives.
+ */
 async function start(script: Script = {}) {
   const backend = new ScriptedBackend(script);
-  const wishes: Wish[] = [];
-  const cache: ReadCachePort = {
-    get: async (method, request, wish) => {
-      wishes.push(wish);
-      return { answer: await backend.call(method, request), hit: !wish.mustRevalidate, ageMs: 3_500 };
+  const wishes: CacheDirectives[] = [];
+  const cache: AgentReadCache = {
+    get: async (method, request, params) => {
+      wishes.push(params);
+      return { answer: await backend.call(method, request), hit: !params.mustRevalidate, ageMs: 3_500 };
     },
   };
   const server = await startHttp({ ...testOptions(backend), cache, listenAddresses: ["127.0.0.1:0"] });
@@ -29,9 +32,9 @@ async function start(script: Script = {}) {
   return { ask, backend, wishes };
 }
 
-describe("cached (Consul api-docs, agent caching)", () => {
+describe("agent caching", () => {
   for (const path of ["catalog/services", "catalog/service/web", "catalog/connect/web", "catalog/datacenters", "health/service/web", "query/q/execute"]) {
-    it(`asks the cache for ${path} and tells where the answer came from`, async () => {
+    it(`reads ${path} through the cache and sets X-Cache and Age`, async () => {
       const { ask } = await start();
 
       const hit = await ask(`/v1/${path}?cached`);
@@ -48,10 +51,10 @@ describe("cached (Consul api-docs, agent caching)", () => {
     });
   }
 
-  it("hands on what Cache-Control says, and refuses a number that is none with Consul's text", async () => {
+  it("passes Cache-Control directives to the cache and rejects invalid numbers", async () => {
     const { ask, wishes } = await start();
-    for (const said of ["max-age=30, stale-if-error=60", "max-age=0", "no-cache", "MAX-AGE=5"])
-      await ask("/v1/catalog/services?cached", { headers: { "Cache-Control": said } });
+    for (const header of ["max-age=30, stale-if-error=60", "max-age=0", "no-cache", "MAX-AGE=5"])
+      await ask("/v1/catalog/services?cached", { headers: { "Cache-Control": header } });
 
     assert.deepEqual(wishes, [
       { maxAgeMs: 30_000, staleIfErrorMs: 60_000, mustRevalidate: false },
@@ -66,9 +69,9 @@ describe("cached (Consul api-docs, agent caching)", () => {
   });
 });
 
-describe("execute (Consul api-docs, prepared queries)", () => {
-  it("hands on by whom, from where and how many", async () => {
-    const asked: RequestOf<"Query.Execute">[] = [];
+describe("prepared query execution", () => {
+  it("passes the name, limit and query source to the backend", async () => {
+    const asked: MethodRequest<"Query.Execute">[] = [];
     const { ask } = await start({
       "Query.Execute": (request) => {
         asked.push(request);
@@ -76,8 +79,8 @@ describe("execute (Consul api-docs, prepared queries)", () => {
       },
     });
 
-    const answer = await ask("/v1/query/a/b/execute?near=_ip&limit=3&connect=true&index=9", { headers: { "X-Forwarded-For": "10.1.2.3, 10.0.0.1" } });
-    assert.deepEqual([answer.status, await answer.text(), answer.headers.get("x-consul-index")], [404, "Query not found", null]);
+    const response = await ask("/v1/query/a/b/execute?near=_ip&limit=3&connect=true&index=9", { headers: { "X-Forwarded-For": "10.1.2.3, 10.0.0.1" } });
+    assert.deepEqual([response.status, await response.text(), response.headers.get("x-consul-index")], [404, "Query not found", null]);
     assert.deepEqual(
       asked.map(({ idOrName, limit, connect, source, options }) => ({
         idOrName,
@@ -93,22 +96,22 @@ describe("execute (Consul api-docs, prepared queries)", () => {
 });
 
 describe("health/services", () => {
-  it("asks for a page and tells how to go on", async () => {
+  it("requests one page and returns the next cursor", async () => {
     const { ask, backend } = await start();
 
-    const answer = await ask("/v1/health/services?sort=-status&limit=1&passing&tag=a&node-meta=k:v&after=xyz&filter=f");
-    assert.deepEqual([answer.status, answer.headers.get("x-kvorum-total"), answer.headers.get("x-kvorum-next")], [200, "2", "d2Vi"]);
-    assert.equal(((await answer.json()) as CheckedInstance[]).length, 1);
+    const response = await ask("/v1/health/services?sort=-status&limit=1&passing&tag=a&node-meta=k:v&after=xyz&filter=f");
+    assert.deepEqual([response.status, response.headers.get("x-kvorum-total"), response.headers.get("x-kvorum-next")], [200, "2", "d2Vi"]);
+    assert.equal(((await response.json()) as CheckedInstance[]).length, 1);
     const asked = backend.asked.at(-1);
     assert.ok(asked);
-    const { options, ...wish } = asked.request as RequestOf<"Health.Instances">;
+    const { options, ...params } = asked.request as MethodRequest<"Health.Instances">;
     assert.deepEqual(
-      [wish, options.filter],
+      [params, options.filter],
       [{ tags: ["a"], nodeMeta: { k: "v" }, onlyPassing: true, order: "status", descending: true, limit: 1, after: "xyz" }, "f"],
     );
   });
 
-  it("refuses an order and a number that are none", async () => {
+  it("rejects invalid sort, limit and passing parameters", async () => {
     const { ask } = await start();
     for (const query of ["sort=age", "limit=-1", "limit=x", "passing=maybe"]) assert.equal((await ask(`/v1/health/services?${query}`)).status, 400, query);
   });
@@ -124,9 +127,9 @@ describe("a write to the catalog", () => {
     });
     const warning = async (status: string, path: string, body: unknown): Promise<boolean> => {
       const { ask } = await start({ ...health(status), "Txn.Apply": () => ({ results: [], errors: [] }) });
-      const answer = await ask(path, { method: "PUT", body: JSON.stringify(body) });
-      assert.equal(answer.status, 200, await answer.text());
-      return answer.headers.has("x-kvorum-warning");
+      const response = await ask(path, { method: "PUT", body: JSON.stringify(body) });
+      assert.equal(response.status, 200, await response.text());
+      return response.headers.has("x-kvorum-warning");
     };
     const registration = { Node: NODE.node, Address: "10.0.0.1" };
     const service = (Verb: string): unknown => [{ Service: { Verb, Node: NODE.node, Service: { ID: "web", Service: "web" } } }];

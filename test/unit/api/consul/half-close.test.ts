@@ -5,10 +5,10 @@ import { describe, it } from "node:test";
 import { connect as connectTls } from "node:tls";
 import { type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
 import { parseAddress } from "../../../../src/lib/platform/index.ts";
-import { AUTHORITY, SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
+import { TEST_CA_CERT, SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
 import { until } from "../../../support/until.ts";
 import { ScriptedBackend, testOptions } from "./scripted-backend.ts";
-import { answersIn, statusOf, talk, turns } from "./wire-client.ts";
+import { splitResponses, getResponseStatus, sendRaw, turns } from "./wire-client.ts";
 
 const WRITE = "PUT /v1/kv/a HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Length: 1\r\n\r\nx";
 const CHUNKED_WRITE = "PUT /v1/kv/a HTTP/1.1\r\nHost: 127.0.0.1\r\nTransfer-Encoding: chunked\r\n\r\n1\r\nx\r\n0\r\n\r\n";
@@ -22,7 +22,7 @@ function startBoth(backend: ScriptedBackend): Promise<HttpServer> {
 
 async function dial(server: HttpServer, protocol: string): Promise<Socket> {
   const address = parseAddress((protocol === "https" ? server.secureAddresses[0] : server.addresses[0]) ?? "");
-  const socket = protocol === "https" ? connectTls({ ...address, ca: AUTHORITY }) : connect(address);
+  const socket = protocol === "https" ? connectTls({ ...address, ca: TEST_CA_CERT }) : connect(address);
   await once(socket, protocol === "https" ? "secureConnect" : "connect");
   return socket.setNoDelay();
 }
@@ -56,7 +56,7 @@ describe("a client that half-closes its connection", { timeout: 120_000 }, () =>
         for await (const chunk of socket) text += String(chunk);
         const expected = packets.join("").split("PUT").slice(1);
         assert.deepEqual(
-          answersIn(text).map(statusOf),
+          splitResponses(text).map(getResponseStatus),
           expected.map(() => 200),
         );
       });
@@ -68,7 +68,7 @@ describe("the HTTPS port", () => {
   it("responds to plain HTTP with a 400 that names the mistake", async () => {
     await using server = await startBoth(new ScriptedBackend());
     for (const method of ["GET", "PUT", "DELETE", "OPTIONS"]) {
-      const { text } = await talk(parseAddress(server.secureAddresses[0] ?? "").port, `${method} /v1/kv/a HTTP/1.1\r\nHost: x\r\n\r\n`);
+      const { text } = await sendRaw(parseAddress(server.secureAddresses[0] ?? "").port, `${method} /v1/kv/a HTTP/1.1\r\nHost: x\r\n\r\n`);
       assert.equal(text, "HTTP/1.0 400 Bad Request\r\n\r\nClient sent an HTTP request to an HTTPS server.\n");
     }
   });

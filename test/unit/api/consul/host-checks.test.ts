@@ -5,13 +5,13 @@ import { start } from "./started.ts";
 
 const SCRIPT = { Name: "disk", Args: ["/bin/check-disk"], Interval: "10s" };
 
-describe("checks that run programs, under access control", () => {
+describe("script checks with ACLs enabled", () => {
   for (const [rule, status] of [
     ['host = "deny"', 403],
     ['host = "write"', 200],
     ["", 200],
   ] as const) {
-    it(`are ${status === 200 ? "taken" : "refused"} from a token with ${rule || "no rule for hosts"}`, async () => {
+    it(`are ${status === 200 ? "accepted" : "rejected"} for a token with ${rule || "no host rule"}`, async () => {
       const rules = `node_prefix "" { policy = "write" } service_prefix "" { policy = "write" } ${rule}`;
       const access = { authorizer: async () => createAuthorizer([parseRules(rules)], "deny", { accessorId: "7c5a" }), setToken: async () => undefined };
       const { port } = await start({}, { accessControl: true }, {}, { access });

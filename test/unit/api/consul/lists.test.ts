@@ -4,7 +4,7 @@ import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import type { Check, CheckedInstance } from "../../../../src/model/index.ts";
 import { META, type ScriptedBackend } from "./scripted-backend.ts";
 import { get, start } from "./started.ts";
-import { bodyOf, statusOf } from "./wire-client.ts";
+import { getResponseBody, getResponseStatus } from "./wire-client.ts";
 
 const NODE = { id: "", node: "n1", address: "10.0.0.1", datacenter: "dc1", taggedAddresses: undefined, meta: undefined };
 
@@ -21,17 +21,17 @@ interface Page {
 }
 
 async function page(port: number, target: string): Promise<Page> {
-  return JSON.parse(bodyOf(await get(port, `/v1/internal/ui/list/${target}`))) as Page;
+  return JSON.parse(getResponseBody(await get(port, `/v1/internal/ui/list/${target}`))) as Page;
 }
 
-describe("lists for the web pages", () => {
+describe("web UI lists", () => {
   const services = [instance("a", "passing"), instance("b", "critical", "refused\nmore"), instance("b", "passing"), instance("c", "warning")];
   const script: ConstructorParameters<typeof ScriptedBackend>[0] = {
     "Internal.Services": () => ({ value: services, meta: META }),
     "KV.Keys": ({ separator }) => ({ value: (separator === "" ? ["a/b", "a/c/d"] : ["a/", "a/b", "a/c/"]).map(utf8ToByteString), meta: META }),
   };
 
-  it("have the worst first with its reason, and pages of it", async () => {
+  it("sort by worst status first and support pagination, filters and search", async () => {
     const { port } = await start(script);
     const first = await page(port, "services?limit=1");
     assert.deepEqual([first.Total, first.Found, first.Counts], [3, 3, { critical: 1, warning: 1, passing: 1, none: 0 }]);
@@ -43,7 +43,7 @@ describe("lists for the web pages", () => {
     assert.deepEqual(await names("search=N1+C"), ["c"]);
   });
 
-  it("show one folder of keys, folders first, and search in all below it", async () => {
+  it("list one key directory with subdirectories first, and search recursively", async () => {
     const { port } = await start(script);
     assert.deepEqual(
       (await page(port, "keys?under=a/")).Rows.map(({ Name }) => Name),
@@ -52,17 +52,17 @@ describe("lists for the web pages", () => {
     assert.deepEqual((await page(port, "keys?under=a/&search=d")).Rows, [{ Key: "a/c/d", Name: "c/d" }]);
   });
 
-  it("refuse what is no list, no order and no number", async () => {
+  it("reject an unknown list, sort order or invalid number", async () => {
     const { port } = await start(script);
     const statuses = ["nothing", "constructor", "services?sort=size", "services?limit=x"].map(async (target) =>
-      statusOf(await get(port, `/v1/internal/ui/list/${target}`)),
+      getResponseStatus(await get(port, `/v1/internal/ui/list/${target}`)),
     );
     assert.deepEqual(await Promise.all(statuses), [404, 404, 400, 400]);
   });
 });
 
 describe("the journal", () => {
-  it("comes as server-sent events that go on where the reader stopped, and ends with the reason", async () => {
+  it("resumes a stream from Last-Event-ID and reports why it ended", async () => {
     const asked: (readonly [string, number])[] = [];
     const { port } = await start({
       "Journal.Read": ({ journal, after }) => {

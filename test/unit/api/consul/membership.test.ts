@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { after, describe, it } from "node:test";
-import { type AgentEvent, type AgentPort, type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
+import { type AgentEvent, type AgentApi, type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { until } from "../../../support/until.ts";
 import { EVENT, type Script, ScriptedBackend, TestLog, testOptions } from "./scripted-backend.ts";
@@ -10,7 +10,7 @@ after(async () => {
   for (const server of open) await server[Symbol.asyncDispose]();
 });
 
-async function start({ script = {}, agent = {} }: { readonly script?: Script; readonly agent?: Partial<AgentPort> }) {
+async function start({ script = {}, agent = {} }: { readonly script?: Script; readonly agent?: Partial<AgentApi> }) {
   const backend = new ScriptedBackend(script);
   const server = await startHttp({ ...testOptions(backend, {}, new TestLog(), agent), listenAddresses: ["127.0.0.1:0"] });
   open.push(server);
@@ -22,12 +22,12 @@ async function start({ script = {}, agent = {} }: { readonly script?: Script; re
 }
 
 describe("agent/join and agent/force-leave", () => {
-  it("join either pool, and tell why it did not come about", async () => {
-    const asked: unknown[] = [];
+  it("joins the LAN or WAN pool and reports failures", async () => {
+    const calls: unknown[] = [];
     const { ask } = await start({
       agent: {
         join: async (addresses, options) => {
-          asked.push([addresses, options]);
+          calls.push([addresses, options]);
           const [address = ""] = addresses;
           if (address === "10.0.0.1:8301") return { joined: 1, errors: [] };
           return { joined: 0, errors: [{ address, message: "nobody there", resolved: address !== "x" }] };
@@ -38,25 +38,25 @@ describe("agent/join and agent/force-leave", () => {
     const refused = await ask("PUT", "/v1/agent/join/x?wan=1");
     assert.deepEqual([refused.status, refused.text], [500, "1 error occurred:\n\t* Failed to resolve x: nobody there\n\n"]);
     assert.equal((await ask("PUT", "/v1/agent/join/10.0.0.2")).text, "1 error occurred:\n\t* Failed to join 10.0.0.2: nobody there\n\n");
-    assert.deepEqual(asked, [
+    assert.deepEqual(calls, [
       [["10.0.0.1:8301"], { wan: false }],
       [["x"], { wan: true }],
       [["10.0.0.2"], { wan: false }],
     ]);
   });
 
-  it("tell who accuses whom", async () => {
+  it("lists suspected members and their accusers", async () => {
     const { ask } = await start({ agent: { suspicions: ({ wan }) => (wan ? [] : [{ name: "n2", forMs: 1234.4, accusers: ["n1", "n3"] }]) } });
     assert.deepEqual(JSON.parse((await ask("GET", "/v1/agent/suspicions")).text), [{ Node: "n2", ForMs: 1234, Accusers: ["n1", "n3"] }]);
     assert.equal((await ask("GET", "/v1/agent/suspicions?wan")).text, "[]");
   });
 
-  it("force a member out, with or without forgetting it", async () => {
-    const asked: unknown[] = [];
+  it("forces a member to leave, with or without pruning", async () => {
+    const calls: unknown[] = [];
     const { ask } = await start({
       agent: {
         forceLeave: async (name, options) => {
-          asked.push([name, options]);
+          calls.push([name, options]);
           if (name === "nobody") throw new KvorumError("not-found", "gone");
         },
       },
@@ -64,7 +64,7 @@ describe("agent/join and agent/force-leave", () => {
     assert.equal((await ask("PUT", "/v1/agent/force-leave/n1")).status, 200);
     assert.equal((await ask("PUT", "/v1/agent/force-leave/n1?prune")).status, 200);
     assert.deepEqual(await ask("PUT", "/v1/agent/force-leave/nobody"), { status: 500, index: null, text: "agent: No node found with name 'nobody'" });
-    assert.deepEqual(asked.slice(0, 2), [
+    assert.deepEqual(calls.slice(0, 2), [
       ["n1", { prune: false }],
       ["n1", { prune: true }],
     ]);
@@ -72,16 +72,16 @@ describe("agent/join and agent/force-leave", () => {
 });
 
 describe("event/fire and event/list", () => {
-  it("hand over name, payload and filters", async () => {
+  it("passes the name, payload and filters to the agent", async () => {
     const { ask } = await start({});
     const { text } = await ask("PUT", "/v1/event/fire/deploy?node=n.*&service=web&tag=v1&dc=dc1", "v2");
     assert.equal(text, `{"ID":"${EVENT.id}","Name":"deploy","Payload":"djI=","NodeFilter":"n.*","ServiceFilter":"web","TagFilter":"v1","Version":1,"LTime":0}`);
     assert.deepEqual(await ask("PUT", "/v1/event/fire/"), { status: 400, index: null, text: "Missing name" });
   });
 
-  it("list with an index made from the last id, which need not grow (asked of Consul 1.8.7)", async () => {
+  it("derives the index from the latest event ID, like Consul 1.8.7", async () => {
     const second: AgentEvent = { ...EVENT, id: "5a4fadba-4135-e26d-3ff8-6105cc487036", name: "x", payload: new Uint8Array(), ltime: 2n ** 63n };
-    const { ask } = await start({ agent: { events: port(() => [EVENT, second]).events } });
+    const { ask } = await start({ agent: { events: createFakeEvents(() => [EVENT, second]).events } });
     const { text, index } = await ask("GET", "/v1/event/list");
     assert.equal(index, "7329552041653408347");
     assert.match(text, /^\[\{"ID":"15d.*"LTime":7\},\{"ID":"5a4.*"Payload":null,.*"LTime":9223372036854775808\}\]$/);
@@ -90,29 +90,29 @@ describe("event/fire and event/list", () => {
     assert.equal((await ask("GET", "/v1/event/list?index=x")).text, "Invalid index");
   });
 
-  it("waits for another event of that name, and not longer than asked", async () => {
-    let kept: readonly AgentEvent[] = [];
-    const { events, wake } = port(() => kept);
+  it("blocks until an event with the given name arrives or the wait elapses", async () => {
+    let stored: readonly AgentEvent[] = [];
+    const { events, wake } = createFakeEvents(() => stored);
     const { ask } = await start({ agent: { events } });
     assert.equal((await ask("GET", "/v1/event/list?name=deploy&index=1&wait=50ms")).text, "[]");
     let answered = false;
     const waiting = ask("GET", "/v1/event/list?name=deploy&index=1&wait=30s").finally(() => {
       answered = true;
     });
-    await until("the call waits", () => wake.size > 0);
-    kept = [{ ...EVENT, name: "other" }];
-    ring(wake);
+    await until("the request blocks", () => wake.size > 0);
+    stored = [{ ...EVENT, name: "other" }];
+    wakeAll(wake);
     await ask("GET", "/v1/event/list");
     assert.equal(answered, false);
-    kept = [...kept, EVENT];
-    ring(wake);
+    stored = [...stored, EVENT];
+    wakeAll(wake);
     assert.match((await waiting).text, /"Name":"deploy"/);
     assert.equal(wake.size, 0);
   });
 });
 
 describe("coordinate", () => {
-  it("lists, reads by segment, and answers 404 without a header where there is none", async () => {
+  it("filters by segment and responds with 404 and no index if nothing matches", async () => {
     const { ask } = await start({});
     const one = '[{"Node":"n1","Segment":"","Coord":{"Vec":[0,0,0,0,0,0,0,0.5],"Error":1.5,"Adjustment":0,"Height":0.00001}}]';
     assert.deepEqual(await ask("GET", "/v1/coordinate/nodes"), { status: 200, index: "42", text: one });
@@ -122,7 +122,7 @@ describe("coordinate", () => {
     assert.equal((await ask("GET", "/v1/coordinate/datacenters")).text, `[{"Datacenter":"dc1","AreaID":"wan","Coordinates":${one}}]`);
   });
 
-  it("takes an update, and refuses a body that is none", async () => {
+  it("accepts an update and rejects an invalid body", async () => {
     const { ask, backend } = await start({});
     const coord = { Vec: [1, 0, 0, 0, 0, 0, 0, 0], Error: 1, Adjustment: 0, Height: 1e-3 };
     assert.equal((await ask("PUT", "/v1/coordinate/update", JSON.stringify({ node: "n1", Coord: coord }))).status, 200);
@@ -147,7 +147,7 @@ describe("coordinate", () => {
 describe("operator/keyring", () => {
   const answer = { wan: false, datacenter: "dc1", segment: "", messages: {}, keys: {}, primaryKeys: {}, nodes: 2, error: "" };
 
-  it("lists pools, and changes keys without a word", async () => {
+  it("lists keys per pool and returns an empty body for key changes", async () => {
     const { ask, backend } = await start({
       script: { "Operator.Keyring": () => [{ ...answer, wan: true, keys: { B: 1, A: 2 }, primaryKeys: { A: 2 }, messages: { n1: "cut" } }] },
     });
@@ -157,9 +157,9 @@ describe("operator/keyring", () => {
     );
     for (const method of ["POST", "PUT", "DELETE"])
       assert.deepEqual(await ask(method, "/v1/operator/keyring", '{"Key":"AAAA"}'), { status: 200, index: null, text: "" });
-    const asked = backend.asked.map(({ request }) => request as { readonly operation: string; readonly relayFactor: number; readonly localOnly: boolean });
+    const calls = backend.asked.map(({ request }) => request as { readonly operation: string; readonly relayFactor: number; readonly localOnly: boolean });
     assert.deepEqual(
-      asked.map(({ operation, relayFactor, localOnly }) => [operation, relayFactor, localOnly]),
+      calls.map(({ operation, relayFactor, localOnly }) => [operation, relayFactor, localOnly]),
       [
         ["list", 3, true],
         ["install", 0, false],
@@ -169,7 +169,7 @@ describe("operator/keyring", () => {
     );
   });
 
-  it("tells every failure", async () => {
+  it("reports every failure", async () => {
     const failed = { ...answer, error: "1/2 nodes reported failure", messages: { n2: "no" } };
     const { ask } = await start({ script: { "Operator.Keyring": () => [{ ...failed, wan: true }, failed] } });
     assert.deepEqual(await ask("GET", "/v1/operator/keyring"), {
@@ -179,7 +179,7 @@ describe("operator/keyring", () => {
     });
   });
 
-  const places: readonly (readonly [key: string, byte: number])[] = [
+  const offsets: readonly (readonly [key: string, byte: number])[] = [
     ["YQ=", 3],
     ["YQ", 0],
     ["abcde", 4],
@@ -192,8 +192,8 @@ describe("operator/keyring", () => {
     ["YWI==", 4],
     ["a!cd", 1],
   ];
-  for (const [key, byte] of places)
-    it(`finds the fault of "${key}" where Consul 1.8.7 does`, async () => {
+  for (const [key, byte] of offsets)
+    it(`reports the same invalid base64 offset as Consul 1.8.7 for "${key}"`, async () => {
       const { ask, backend } = await start({});
       const { text } = await ask("POST", "/v1/operator/keyring", JSON.stringify({ Key: key }));
       const fault = `illegal base64 data at input byte ${byte}`;
@@ -202,17 +202,17 @@ describe("operator/keyring", () => {
     });
 });
 
-/** Events from a list, and who waits for the next. */
-function port(recent: () => readonly AgentEvent[]): { readonly events: AgentPort["events"]; readonly wake: Set<() => void> } {
+/** Creates a fake event service backed by a list, and exposes its waiters. */
+function createFakeEvents(recent: () => readonly AgentEvent[]): { readonly events: AgentApi["events"]; readonly wake: Set<() => void> } {
   const wake = new Set<() => void>();
   const onNext = (run: () => void): Disposable => {
     wake.add(run);
     return { [Symbol.dispose]: () => void wake.delete(run) };
   };
-  return { wake, events: { recent, onNext, fire: () => assert.fail("nobody fires here") } };
+  return { wake, events: { recent, onNext, fire: () => assert.fail("unexpected call to fire") } };
 }
 
-function ring(wake: Set<() => void>): void {
+function wakeAll(wake: Set<() => void>): void {
   const woken = [...wake];
   wake.clear();
   for (const run of woken) run();

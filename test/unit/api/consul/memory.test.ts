@@ -4,16 +4,16 @@ import { once } from "node:events";
 import { type IncomingMessage, request } from "node:http";
 import { describe, it } from "node:test";
 import { createGunzip } from "node:zlib";
-import { zippedOnce } from "../../../../src/api/consul/gzip.ts";
-import { KEPT_LISTS_BYTES } from "../../../../src/api/consul/limits.ts";
+import { gzipCached } from "../../../../src/api/consul/gzip.ts";
+import { LIST_CACHE_BYTES } from "../../../../src/api/consul/limits.ts";
 import { ROUTES } from "../../../../src/api/consul/routes/index.ts";
 import { type ByteString, utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
-import { type JournalPage, KvLists } from "../../../../src/model/index.ts";
+import { type JournalPage, KvListCache } from "../../../../src/model/index.ts";
 import { liveBytes, MIB } from "../../../support/memory.ts";
 import { until } from "../../../support/until.ts";
 import { ENTRY, META, ScriptedBackend, testOptions } from "./scripted-backend.ts";
 import { start } from "./started.ts";
-import { answersIn, openSilently, statusOf, talk, turns } from "./wire-client.ts";
+import { splitResponses, openIdleConnection, getResponseStatus, sendRaw, turns } from "./wire-client.ts";
 
 const ENCODINGS = ["identity", "gzip"] as const;
 /** Far more than the kernel's socket buffers and the backlog hold together. */
@@ -137,17 +137,17 @@ async function untilSteady(count: () => number): Promise<void> {
 }
 
 describe("request bodies", { timeout: 120_000 }, () => {
-  it("every route that collects a body rejects a larger one than its limit", async () => {
+  it("every route that buffers its body rejects one that exceeds its limit", async () => {
     const { port } = await start();
     const { config } = testOptions(new ScriptedBackend());
     for (const { method, path, body } of ROUTES) {
       if (body.kind !== "collect") continue;
       const { announced, collected } = body.limit(config);
       const head = `${method} ${path.replace(/\*.*/, "x")} HTTP/1.1\r\nHost: 127.0.0.1\r\n`;
-      const declared = await talk(port, `${head}Content-Length: ${announced + 1}\r\n\r\n`);
+      const declared = await sendRaw(port, `${head}Content-Length: ${announced + 1}\r\n\r\n`);
       const chunk = `${(collected + 1).toString(16)}\r\n${"x".repeat(collected + 1)}\r\n0\r\n\r\n`;
-      const chunked = await talk(port, `${head}Transfer-Encoding: chunked\r\n\r\n${chunk}`);
-      assert.deepEqual([statusOf(declared.text), statusOf(chunked.text)], [413, 413], `${method} ${path}`);
+      const chunked = await sendRaw(port, `${head}Transfer-Encoding: chunked\r\n\r\n${chunk}`);
+      assert.deepEqual([getResponseStatus(declared.text), getResponseStatus(chunked.text)], [413, 413], `${method} ${path}`);
     }
   });
 
@@ -157,7 +157,7 @@ describe("request bodies", { timeout: 120_000 }, () => {
     const count = 12_000;
     const get = (path: string, headers = ""): string => `GET ${path} HTTP/1.1\r\nHost: 127.0.0.1\r\n${headers}\r\n`;
     const requests = Buffer.from(get("/v1/kv/a?index=1") + get("/v1/status/peers").repeat(count) + get("/v1/status/peers", "Connection: close\r\n"));
-    const socket = await openSilently(port);
+    const socket = await openIdleConnection(port);
     const before = liveBytes();
     socket.write(requests);
     await until("the first request blocks", () => backend.asked.length === 1);
@@ -166,7 +166,7 @@ describe("request bodies", { timeout: 120_000 }, () => {
     blocked.resolve();
     let text = "";
     for await (const chunk of socket) text += String(chunk);
-    assert.equal(answersIn(text).length, count + 2);
+    assert.equal(splitResponses(text).length, count + 2);
   });
 });
 
@@ -177,13 +177,13 @@ describe("the cache of key lists", () => {
   ] as const) {
     it(`stays within its limit for ${lists} compressed lists with values of ${valueBytes} bytes`, async () => {
       const before = liveBytes();
-      const cache = new KvLists(KEPT_LISTS_BYTES);
+      const cache = new KvListCache(LIST_CACHE_BYTES);
       for (let index = 0; index < lists; index++) {
         const key = utf8ToByteString(`u/${index}/k`);
-        await zippedOnce(cache.write(key, [{ ...ENTRY, key, value: randomValue(valueBytes) }]));
+        await gzipCached(cache.write(key, [{ ...ENTRY, key, value: randomValue(valueBytes) }]));
       }
       const retained = liveBytes() - before;
-      assert.ok(retained < KEPT_LISTS_BYTES + MIB, `${retained} bytes`);
+      assert.ok(retained < LIST_CACHE_BYTES + MIB, `${retained} bytes`);
       assert.ok(cache.write("alive", [ENTRY]).length > 0);
     });
   }

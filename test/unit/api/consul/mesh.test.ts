@@ -5,8 +5,8 @@ import { ScriptedBackend, testOptions } from "./scripted-backend.ts";
 
 const OFF = "Connect must be enabled in order to use this endpoint";
 
-/** What Consul 1.8.7 answered with Connect off and nothing written. */
-const ANSWERS: readonly (readonly [request: string, status: number, text: string, index?: string])[] = [
+/** Responses recorded from Consul 1.8.7 with Connect disabled and no data. */
+const RESPONSES: readonly (readonly [request: string, status: number, text: string, index?: string])[] = [
   ["GET agent/connect/ca/roots", 500, OFF],
   ["GET agent/connect/ca/leaf/x", 500, OFF],
   ["GET connect/ca/roots", 500, OFF, "1"],
@@ -36,26 +36,26 @@ const ANSWERS: readonly (readonly [request: string, status: number, text: string
   ["GET connect/intentions/match?index=x", 400, "Invalid index"],
 ];
 
-describe("the service mesh, which is not there", () => {
+describe("service mesh stubs", () => {
   let server: HttpServer;
   before(async () => {
     server = await startHttp({ ...testOptions(new ScriptedBackend()), listenAddresses: ["127.0.0.1:0"] });
   });
   after(() => server[Symbol.asyncDispose]());
 
-  for (const [request, status, text, index = null] of ANSWERS) {
-    it(`answers ${request} as a Consul whose Connect is off`, async () => {
+  for (const [request, status, text, index = null] of RESPONSES) {
+    it(`responds to ${request} like Consul with Connect disabled`, async () => {
       const [method = "", path = ""] = request.split(" ");
-      const answer = await fetch(`http://${server.addresses[0]}/v1/${path}`, { method });
-      assert.deepEqual([answer.status, await answer.text(), answer.headers.get("x-consul-index")], [status, text, index]);
+      const response = await fetch(`http://${server.addresses[0]}/v1/${path}`, { method });
+      assert.deepEqual([response.status, await response.text(), response.headers.get("x-consul-index")], [status, text, index]);
     });
   }
 
   for (const request of ["PUT config", "POST connect/intentions", "PUT connect/intentions/x"]) {
-    it(`refuses ${request}`, async () => {
+    it(`rejects ${request}`, async () => {
       const [method = "", path = ""] = request.split(" ");
-      const answer = await fetch(`http://${server.addresses[0]}/v1/${path}`, { method, body: "{}" });
-      assert.deepEqual([answer.status, await answer.text()], [500, "Kvorum has no service mesh: config entries and intentions are not kept"]);
+      const response = await fetch(`http://${server.addresses[0]}/v1/${path}`, { method, body: "{}" });
+      assert.deepEqual([response.status, await response.text()], [500, "Kvorum has no service mesh: config entries and intentions are not kept"]);
     });
   }
 });

@@ -7,14 +7,14 @@ import { Query } from "../../../../src/api/consul/query.ts";
 import { bytesToByteString, utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 
 describe("parseTarget (Go url.ParseRequestURI)", () => {
-  it("takes path and query apart and undoes escapes in the path alone", () => {
+  it("splits the path from the query and decodes only the path", () => {
     assert.deepEqual(parseTarget("/v1/kv/a%20b%2F%C3%BC?x=%20"), { origin: "", path: utf8ToByteString("/v1/kv/a b/ü"), cleaned: undefined, query: "x=%20" });
     assert.deepEqual(parseTarget("http://kit:1/v1/kv/a?raw"), { origin: "http://kit:1", path: "/v1/kv/a", cleaned: undefined, query: "raw" });
     assert.deepEqual(parseTarget("/v1/kv/a+b"), { origin: "", path: "/v1/kv/a+b", cleaned: undefined, query: "" });
   });
 
   for (const raw of ["foo", "", "/v1/kv/%ZZ", "/v1/kv/%4", "/v1/kv/%"]) {
-    it(`refuses ${JSON.stringify(raw)}`, () => assert.equal(parseTarget(raw), undefined));
+    it(`rejects ${JSON.stringify(raw)}`, () => assert.equal(parseTarget(raw), undefined));
   }
 });
 
@@ -34,18 +34,18 @@ describe("cleanPath (Go net/http cleanPath)", () => {
     ["/v1/kv/...", "/v1/kv/..."],
     ["", "/"],
   ];
-  for (const [path, clean] of cases) it(`makes ${clean} of ${path}`, () => assert.equal(cleanPath(utf8ToByteString(path)), clean));
+  for (const [path, clean] of cases) it(`normalizes ${path} to ${clean}`, () => assert.equal(cleanPath(utf8ToByteString(path)), clean));
 });
 
 describe("escapePath (Go URL.EscapedPath)", () => {
-  it("escapes bytes that are no part of a path", () => {
+  it("escapes bytes that are not valid in a path", () => {
     assert.equal(escapePath(bytesToByteString(Uint8Array.of(0x2f, 0x20, 0xff, 0x3f, 0x25))), "/%20%FF%3F%25");
     assert.equal(escapePath(utf8ToByteString("/a-b_c.d~$&+,/:;=@")), "/a-b_c.d~$&+,/:;=@");
   });
 });
 
 describe("Query (Go url.ParseQuery)", () => {
-  it("parts at & and ;, takes + for a blank and the first of a name", () => {
+  it("splits on & and ;, decodes + as a space and uses the first value of a name", () => {
     const query = Query.parse("a=1&b;c=x+y%21&a=2&&=&tag=p&tag=q");
     assert.ok(query !== undefined);
     assert.deepEqual(
@@ -55,12 +55,12 @@ describe("Query (Go url.ParseQuery)", () => {
     assert.deepEqual(query.all("tag"), ["p", "q"]);
   });
 
-  it("refuses a broken escape in name or value", () => {
+  it("rejects an invalid escape in a name or value", () => {
     assert.equal(Query.parse("%zz"), undefined);
     assert.equal(Query.parse("a=%"), undefined);
   });
 
-  it("hands bytes over as they are", () => assert.equal(Query.parse("separator=%ff")?.bytes("separator"), "\u00ff"));
+  it("preserves bytes that are not valid UTF-8", () => assert.equal(Query.parse("separator=%ff")?.bytes("separator"), "\u00ff"));
 });
 
 describe("acceptsGzip (Consul's gzip handler)", () => {
@@ -81,17 +81,17 @@ describe("acceptsGzip (Consul's gzip handler)", () => {
     ["*", false],
     ["identity", false],
   ];
-  for (const [header, accepted] of cases) it(`says ${accepted} of ${JSON.stringify(header)}`, () => assert.equal(acceptsGzip(header), accepted));
+  for (const [header, accepted] of cases) it(`returns ${accepted} for ${JSON.stringify(header)}`, () => assert.equal(acceptsGzip(header), accepted));
 });
 
 describe("numbers (Go strconv)", () => {
-  it("reads a uint64 to its last digit and complains in Go's words", () => {
+  it("parses the full uint64 range and returns Go's error messages", () => {
     assert.equal(parseUint("18446744073709551615"), 18446744073709551615n);
     assert.equal(parseUint("18446744073709551616"), 'strconv.ParseUint: parsing "18446744073709551616": value out of range');
     for (const text of ["", "-1", "+5", "1.0", "0x10", "abc"]) assert.equal(parseUint(text), `strconv.ParseUint: parsing "${text}": invalid syntax`);
   });
 
-  it("reads integers and truth values", () => {
+  it("parses integers and booleans", () => {
     assert.deepEqual([parseInteger("-7"), parseInteger("x")], [-7, 'strconv.Atoi: parsing "x": invalid syntax']);
     assert.deepEqual([parseBool("t"), parseBool("0"), parseBool("maybe")], [true, false, 'strconv.ParseBool: parsing "maybe": invalid syntax']);
   });

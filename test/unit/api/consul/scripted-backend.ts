@@ -1,4 +1,4 @@
-import type { AgentEvent, AgentPort, HttpConfig, HttpOptions } from "../../../../src/api/consul/index.ts";
+import type { AgentEvent, AgentApi, HttpConfig, HttpOptions } from "../../../../src/api/consul/index.ts";
 import { realClock } from "../../../../src/lib/platform/clock.ts";
 import type { Clock, Logger, LogHub, LogLine, Metrics } from "../../../../src/lib/platform/index.ts";
 import { EMPTY_BYTES } from "../../../../src/lib/util/byte-string.ts";
@@ -10,18 +10,18 @@ import type {
   LocalCheck,
   MethodName,
   NodeCoordinate,
-  QueryFound,
+  PreparedQueryResult,
   ReadMeta,
-  RequestOf,
-  ResponseOf,
+  MethodRequest,
+  MethodResponse,
   ServiceInstance,
   Session,
 } from "../../../../src/model/index.ts";
 import { SAMPLE_AUTOPILOT, sampleCheck, sampleQuery, sampleService } from "../../../support/samples.ts";
 
-/** What the script answers to a method; the second argument hands over what is to be called when the client goes. */
+/** Handlers by RPC method. The second argument registers a callback for client disconnects. */
 export type Script = {
-  [M in MethodName]?: (request: RequestOf<M>, onCancel: ((cancel: () => void) => void) | undefined) => ResponseOf<M> | Promise<ResponseOf<M>>;
+  [M in MethodName]?: (request: MethodRequest<M>, onCancel: ((cancel: () => void) => void) | undefined) => MethodResponse<M> | Promise<MethodResponse<M>>;
 };
 
 export const META: ReadMeta = { index: 42, lastContactMs: 0, knownLeader: true };
@@ -59,12 +59,12 @@ export const SESSION: Session = {
 const QUERY = sampleQuery({ id: SESSION.id, createIndex: 1, modifyIndex: 1 });
 const AUTOPILOT = { ...SAMPLE_AUTOPILOT, createIndex: 4, modifyIndex: 4 };
 
-const FOUND: QueryFound = { service: "web", instances: [{ node: NODE, service: SERVICE, checks: [] }], ttl: "", datacenter: "dc1" };
+const FOUND: PreparedQueryResult = { service: "web", instances: [{ node: NODE, service: SERVICE, checks: [] }], ttl: "", datacenter: "dc1" };
 const COORDINATE: NodeCoordinate = { node: "n1", segment: "", coord: { vec: [0, 0, 0, 0, 0, 0, 0, 0.5], error: 1.5, adjustment: 0, height: 0.00001 } };
 
 const NO_ACL = { rows: {}, names: {} };
 
-/** One plain answer for every method, so that every route has something to show. */
+/** A default response for every method, so that every route returns data. */
 const DEFAULTS: Required<Script> = {
   "KV.Apply": () => true,
   "KV.Get": ({ key }) => ({ value: { ...ENTRY, key }, meta: META }),
@@ -156,7 +156,7 @@ const DEFAULTS: Required<Script> = {
   "Operator.AutopilotHealth": () => ({ healthy: true, failureTolerance: 0, servers: [] }),
 };
 
-/** A backend that answers by script and writes down what it was asked. */
+/** A fake backend that responds from a script and records its requests. */
 export class ScriptedBackend implements Backend {
   readonly asked: { readonly method: MethodName; readonly request: unknown }[] = [];
   readonly #script: Required<Script>;
@@ -166,17 +166,17 @@ export class ScriptedBackend implements Backend {
     this.#script = { ...DEFAULTS, ...script };
   }
 
-  async call<M extends MethodName>(method: M, request: RequestOf<M>, onCancel?: (cancel: () => void) => void): Promise<ResponseOf<M>> {
+  async call<M extends MethodName>(method: M, request: MethodRequest<M>, onCancel?: (cancel: () => void) => void): Promise<MethodResponse<M>> {
     this.asked.push({ method, request });
-    const answer = this.#script[method] as (
-      request: RequestOf<M>,
+    const handler = this.#script[method] as (
+      request: MethodRequest<M>,
       onCancel: ((cancel: () => void) => void) | undefined,
-    ) => ResponseOf<M> | Promise<ResponseOf<M>>;
-    return await answer(request, onCancel);
+    ) => MethodResponse<M> | Promise<MethodResponse<M>>;
+    return await handler(request, onCancel);
   }
 
   async saveSnapshot(): ReturnType<Backend["saveSnapshot"]> {
-    return { chunks: piecesOf(["one", "two"]), meta: META };
+    return { chunks: toChunks(["one", "two"]), meta: META };
   }
 
   async restoreSnapshot({ body }: Parameters<Backend["restoreSnapshot"]>[0]): Promise<void> {
@@ -184,11 +184,11 @@ export class ScriptedBackend implements Backend {
   }
 }
 
-async function* piecesOf(texts: readonly string[]): AsyncGenerator<Uint8Array> {
+async function* toChunks(texts: readonly string[]): AsyncGenerator<Uint8Array> {
   for (const text of texts) yield Buffer.from(text);
 }
 
-/** A log that hands its lines to whoever listens. */
+/** An in-memory log that forwards lines to its listeners. */
 export class TestLog implements LogHub {
   readonly #listeners = new Set<(line: LogLine) => void>();
   readonly logger: Logger = this.#named("agent");
@@ -236,7 +236,7 @@ export const EVENT: AgentEvent = {
   ltime: 7n,
 };
 
-const AGENT: AgentPort = {
+const AGENT: AgentApi = {
   self: async () => ({ Config: { NodeName: "n1" } }),
   suspicions: () => [],
   members: async () => [
@@ -285,7 +285,7 @@ const AGENT: AgentPort = {
   },
 };
 
-/** What holds when nothing is configured. */
+/** The default HTTP configuration. */
 const HTTP_DEFAULTS: Omit<HttpConfig, "datacenter" | "nodeName" | "version"> = {
   accessControl: false,
   ui: false,
@@ -305,12 +305,12 @@ const HTTP_DEFAULTS: Omit<HttpConfig, "datacenter" | "nodeName" | "version"> = {
   discoveryMaxStaleMs: 0,
 };
 
-/** Everything a door needs, with a real clock and nothing else that is real. */
+/** Returns HTTP server options with a real clock and fakes for everything else. */
 export function testOptions(
   backend: Backend,
   config: Partial<HttpConfig> = {},
   log = new TestLog(),
-  agent: Partial<AgentPort> = {},
+  agent: Partial<AgentApi> = {},
 ): Omit<HttpOptions, "listenAddresses"> & { readonly log: TestLog } {
   const clock: Clock = realClock;
   return {

@@ -18,43 +18,43 @@ describe("readShared", () => {
     return { here, there };
   }
 
-  it("gives what comes on accepted sockets out of one buffer, and the end as streams do", async () => {
+  it("reads all accepted sockets into one buffer and still emits end", async () => {
     const [first, second] = [await pair(), await pair()];
-    const memories = new Set<ArrayBufferLike>();
+    const buffers = new Set<ArrayBufferLike>();
     for (const { here, there } of [first, second]) {
-      const heard = new Promise<string>((resolve) => {
-        const take = (bytes: Buffer): boolean => {
-          memories.add(bytes.buffer);
+      const received = new Promise<string>((resolve) => {
+        const onRead = (bytes: Buffer): boolean => {
+          buffers.add(bytes.buffer);
           resolve(bytes.toString());
           return true;
         };
-        assert.equal(readShared(here, take, log), true, "this Node lets us");
+        assert.equal(readShared(here, onRead, log), true, "this Node version supports shared reads");
       });
       there.write("hello");
-      assert.equal(await heard, "hello");
+      assert.equal(await received, "hello");
       there.end();
       await once(here, "end");
       here.destroy();
     }
-    assert.equal(memories.size, 1);
+    assert.equal(buffers.size, 1);
   });
 
-  it("reads no more when it is told so, until the socket is resumed", async () => {
+  it("pauses when the callback returns false, until the socket is resumed", async () => {
     const { here, there } = await pair();
-    const heard: string[] = [];
-    const take = (bytes: Buffer): boolean => {
-      heard.push(bytes.toString());
+    const received: string[] = [];
+    const onRead = (bytes: Buffer): boolean => {
+      received.push(bytes.toString());
       here.emit("taken");
       return false;
     };
-    readShared(here, take, log);
+    readShared(here, onRead, log);
     there.write("one");
     await once(here, "taken");
     there.write("two");
     const again = once(here, "taken");
     here.resume();
     await again;
-    assert.deepEqual(heard, ["one", "two"]);
+    assert.deepEqual(received, ["one", "two"]);
     here.destroy();
     there.destroy();
   });
@@ -66,8 +66,8 @@ describe("readShared", () => {
     assert.equal(warn.mock.callCount(), 1);
   });
 
-  it("leaves sockets alone that it does not know", () => {
-    const take = (): boolean => true;
-    for (const other of [new Socket(), new Duplex() as Socket]) assert.equal(readShared(other, take, log), false);
+  it("returns false for unsupported sockets", () => {
+    const onRead = (): boolean => true;
+    for (const other of [new Socket(), new Duplex() as Socket]) assert.equal(readShared(other, onRead, log), false);
   });
 });

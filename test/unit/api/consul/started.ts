@@ -1,7 +1,7 @@
 import { after } from "node:test";
-import { type AgentPort, type HttpConfig, type HttpOptions, type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
+import { type AgentApi, type HttpConfig, type HttpOptions, type HttpServer, startHttp } from "../../../../src/api/consul/index.ts";
 import { type Script, ScriptedBackend, TestLog, testOptions } from "./scripted-backend.ts";
-import { talk } from "./wire-client.ts";
+import { sendRaw } from "./wire-client.ts";
 
 const open: HttpServer[] = [];
 after(async () => {
@@ -14,11 +14,11 @@ export interface Started {
   readonly log: TestLog;
 }
 
-/** A server on a free port, closed when the tests of the file are over. */
+/** Starts a server on a free port and closes it after the file's tests. */
 export async function start(
   script: Script = {},
   config: Partial<HttpConfig> = {},
-  agent: Partial<AgentPort> = {},
+  agent: Partial<AgentApi> = {},
   more: Partial<HttpOptions> = {},
 ): Promise<Started> {
   const backend = new ScriptedBackend(script);
@@ -28,11 +28,11 @@ export async function start(
   return { port: Number(server.addresses[0]?.split(":").at(-1)), backend, log: options.log };
 }
 
-/** The whole answer, as it came. */
+/** Sends a GET request and returns the raw response. */
 export async function get(port: number, target: string, headers = ""): Promise<string> {
-  return (await talk(port, `GET ${target} HTTP/1.1\r\nHost: x\r\n${headers}\r\n`)).text;
+  return (await sendRaw(port, `GET ${target} HTTP/1.1\r\nHost: x\r\n${headers}\r\n`)).text;
 }
 
 export async function put(port: number, target: string, body = ""): Promise<string> {
-  return (await talk(port, `PUT ${target} HTTP/1.1\r\nHost: x\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`)).text;
+  return (await sendRaw(port, `PUT ${target} HTTP/1.1\r\nHost: x\r\nContent-Length: ${Buffer.byteLength(body)}\r\n\r\n${body}`)).text;
 }

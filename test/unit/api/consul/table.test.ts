@@ -33,22 +33,22 @@ describe("RouteTable (Go ServeMux)", () => {
     ["/v1", undefined],
     ["/", undefined],
   ];
-  for (const [path, pattern] of cases) it(`leads ${path} to ${pattern ?? "nothing"}`, () => assert.equal(patternFor(path), pattern));
+  for (const [path, pattern] of cases) it(`resolves ${path} to ${pattern ?? "nothing"}`, () => assert.equal(patternFor(path), pattern));
 
-  it("names what is allowed in the order of the table", () => {
+  it("lists allowed methods in table order", () => {
     const allowed = (pattern: string) => table.endpoints.find((endpoint) => endpoint.pattern === pattern)?.allow;
     assert.equal(allowed("/v1/kv/"), "OPTIONS,GET,PUT,DELETE");
     assert.equal(allowed("/v1/operator/keyring"), "OPTIONS,GET,POST,PUT,DELETE");
   });
 
-  it("refuses two routes of one method and path", () => {
+  it("rejects two routes with the same method and path", () => {
     const route: Route = { method: "GET", path: "/v1/x", about: "", parameters: [], body: NO_BODY, answers: {}, handle: () => assert.fail() };
     assert.throws(() => new RouteTable([route, route]), { name: "BugError" });
   });
 });
 
 describe("timers (Consul telemetry, consul.http.<verb>.<path>)", () => {
-  it("have Consul's names", () => {
+  it("use Consul's metric names", () => {
     const name = (pattern: string, method: string) => {
       const endpoint = table.endpoints.find((one): one is Endpoint => one.pattern === pattern);
       const route = endpoint?.byMethod.get(method);
@@ -59,9 +59,9 @@ describe("timers (Consul telemetry, consul.http.<verb>.<path>)", () => {
   });
 });
 
-describe("the table of routes", () => {
+describe("the route table", () => {
   for (const route of ROUTES) {
-    it(`says of ${route.method} ${route.path} what it is about, reads and answers`, () => {
+    it(`documents the summary, parameters and responses of ${route.method} ${route.path}`, () => {
       assert.match(route.about, /^[A-Z].*[^.]$/);
       assert.ok(Object.keys(route.answers).length > 0);
       const inPath = /\*(.+)$/.exec(route.path)?.[1];
@@ -72,7 +72,7 @@ describe("the table of routes", () => {
     });
   }
 
-  it("is described as OpenAPI 3.1, every operation under an id of its own", () => {
+  it("generates an OpenAPI 3.1 document with unique operation IDs", () => {
     const document = JSON.parse(JSON.stringify(describeRoutes(ROUTES, "1.2.3")));
     assert.equal(document.openapi, "3.1.0");
     assert.equal(document.info.version, "1.2.3");

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { STATUS } from "../../../../src/api/consul/errors.ts";
-import { JOURNAL_BEAT_MS } from "../../../../src/api/consul/limits.ts";
+import { STREAM_HEARTBEAT_MS } from "../../../../src/api/consul/limits.ts";
 import { type Clock, type MonotonicMs, realClock, type UnixMs } from "../../../../src/lib/platform/index.ts";
 import { type ByteString, utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import { type ErrorCode, KvorumError } from "../../../../src/lib/util/errors.ts";
-import type { ResponseOf } from "../../../../src/model/index.ts";
+import type { MethodResponse } from "../../../../src/model/index.ts";
 import { ENTRY, META, type Script, ScriptedBackend, testOptions } from "./scripted-backend.ts";
 import { get, start } from "./started.ts";
-import { bodyOf, statusOf, talk, turns } from "./wire-client.ts";
+import { getResponseBody, getResponseStatus, sendRaw, turns } from "./wire-client.ts";
 
-/** Keys whose readers wait until they are written. */
+/** A fake KV store that supports blocking queries. */
 class Keys {
   readonly #indexes = new Map<ByteString, number>();
   readonly waiting = new Map<ByteString, () => void>();
@@ -19,7 +19,7 @@ class Keys {
     "KV.Get": ({ key, options: { minIndex, token } }, onCancel) => {
       this.asked.push(`${key} ${minIndex} ${token}`);
       if (token === "bad") throw new KvorumError("permission-denied", "Permission denied");
-      const answer = (): ResponseOf<"KV.Get"> => ({ value: { ...ENTRY, key }, meta: { ...META, index: this.#index(key) } });
+      const answer = (): MethodResponse<"KV.Get"> => ({ value: { ...ENTRY, key }, meta: { ...META, index: this.#index(key) } });
       if (this.#index(key) > minIndex) return answer();
       onCancel?.(() => this.waiting.delete(key));
       return new Promise((resolve) => this.waiting.set(key, () => resolve(answer())));
@@ -37,11 +37,11 @@ class Keys {
   }
 }
 
-/** The machine's clock, with a view of what a stream asks of it. */
+/** A real clock that exposes the timers and callbacks that a stream schedules. */
 class StreamClock implements Clock {
-  /** Timers that have a stream show that it lives. */
+  /** Active heartbeat timers. */
   readonly beats = new Set<Disposable>();
-  /** What is to run soon, once there is a list for it. */
+  /** If set, `soon` callbacks are collected here instead of being run. */
   held: (() => void)[] | undefined;
   readonly now = (): MonotonicMs => realClock.now();
   readonly wall = (): UnixMs => realClock.wall();
@@ -53,7 +53,7 @@ class StreamClock implements Clock {
 
   after(ms: number, run: () => void): Disposable {
     const timer = realClock.after(ms, run);
-    if (ms !== JOURNAL_BEAT_MS) return timer;
+    if (ms !== STREAM_HEARTBEAT_MS) return timer;
     const beat = {
       [Symbol.dispose]: () => {
         timer[Symbol.dispose]();
@@ -65,65 +65,65 @@ class StreamClock implements Clock {
   }
 }
 
-interface Told {
+interface WatchEvent {
   readonly id: string | undefined;
   readonly event: string;
   readonly data: { readonly Watch: string; readonly Status: number; readonly Index: number; readonly Body: unknown };
 }
 
-function eventsIn(text: string): readonly Told[] {
+function parseEvents(text: string): readonly WatchEvent[] {
   return [...text.matchAll(/(?:id: (.*)\n)?event: (.*)\ndata: (.*)\n\n/g)].map(([, id, event = "", data = ""]) => ({
     id,
     event,
-    data: JSON.parse(data) as Told["data"],
+    data: JSON.parse(data) as WatchEvent["data"],
   }));
 }
 
-/** What a stream tells until there are so many events; `onTold` is called with each number of them. */
+/** Reads a stream until it has `count` events. `onEvents` receives the running count. */
 async function follow(
   port: number,
   target: string,
-  { count, headers = "", onTold }: { count: number; headers?: string; onTold?: (told: number) => void },
-): Promise<readonly Told[]> {
-  const { text } = await talk(port, `GET ${target} HTTP/1.1\r\nHost: x\r\n${headers}\r\n`, (soFar) => {
-    const told = eventsIn(soFar).length;
-    onTold?.(told);
-    return told >= count;
+  { count, headers = "", onEvents: onTold }: { count: number; headers?: string; onEvents?: (events: number) => void },
+): Promise<readonly WatchEvent[]> {
+  const { text } = await sendRaw(port, `GET ${target} HTTP/1.1\r\nHost: x\r\n${headers}\r\n`, (soFar) => {
+    const events = parseEvents(soFar).length;
+    onTold?.(events);
+    return events >= count;
   });
-  assert.equal(statusOf(text), 200, text);
-  return eventsIn(text);
+  assert.equal(getResponseStatus(text), 200, text);
+  return parseEvents(text);
 }
 
-describe("many reads on one connection", () => {
-  it("read once what is asked for twice, and tell it twice", async () => {
+describe("watch streams", () => {
+  it("run a duplicate read once and send an event for each occurrence", async () => {
     const keys = new Keys();
     const { port } = await start(keys.script);
-    const told = await follow(port, "/v1/watch?on=kv/a&on=kv/b&on=kv/a", { count: 3 });
-    assert.deepEqual(told.map(({ data }) => data.Watch).sort(), ["kv/a", "kv/a", "kv/b"]);
-    assert.equal(told.at(-1)?.id, "5.5.5");
+    const events = await follow(port, "/v1/watch?on=kv/a&on=kv/b&on=kv/a", { count: 3 });
+    assert.deepEqual(events.map(({ data }) => data.Watch).sort(), ["kv/a", "kv/a", "kv/b"]);
+    assert.equal(events.at(-1)?.id, "5.5.5");
     assert.equal(keys.asked.filter((line) => line.startsWith("a 0")).length, 1);
   });
 
-  it("refuse answers that are too large together", async () => {
+  it("reject results that exceed the batch size limit", async () => {
     const value = utf8ToByteString("x".repeat(512 * 1024));
     const { port } = await start({ "KV.Get": () => ({ value: { ...ENTRY, value }, meta: META }) });
     const [first] = await follow(port, `/v1/watch?${"on=kv/a&".repeat(1_000)}`, { count: 1 });
-    assert.deepEqual([first?.event, first?.data.Status, first?.data.Body], ["refused", 413, "The answers that are due on this stream exceed 256 MiB together"]);
+    assert.deepEqual([first?.event, first?.data.Status, first?.data.Body], ["refused", 413, "Pending results on this stream exceed 256 MiB in total"]);
   });
 
-  it("tell what there is, then every change, and go on behind the last id", async () => {
+  it("send the initial results, then changes, and resume from Last-Event-ID", async () => {
     const keys = new Keys();
     const { port } = await start(keys.script);
     const target = `/v1/watch?on=${encodeURIComponent("kv/a?stale")}&on=kv/b&token=t`;
 
-    const told = await follow(port, target, {
+    const events = await follow(port, target, {
       count: 3,
-      onTold: (count) => {
+      onEvents: (count) => {
         if (count === 2) keys.write("b", 9);
       },
     });
 
-    const seen = told.map(({ id, event, data }) => [id, event, data.Watch, data.Status, data.Index]);
+    const seen = events.map(({ id, event, data }) => [id, event, data.Watch, data.Status, data.Index]);
     assert.deepEqual(
       seen.slice(0, 2).map((one) => one.slice(1)),
       [
@@ -132,7 +132,7 @@ describe("many reads on one connection", () => {
       ],
     );
     assert.deepEqual(seen[2], ["5.9", "change", "kv/b", 200, 9]);
-    assert.ok(JSON.stringify(told[2]?.data.Body).includes('"Key":"b"'));
+    assert.ok(JSON.stringify(events[2]?.data.Body).includes('"Key":"b"'));
 
     keys.write("a", 11);
     const resumed = await follow(port, target, { count: 1, headers: "Last-Event-ID: 5.9\r\n" });
@@ -140,49 +140,50 @@ describe("many reads on one connection", () => {
       resumed.map(({ id, data }) => [id, data.Watch]),
       [["11.9", "kv/a?stale"]],
     );
-    assert.ok(keys.asked.includes("b 9 t"), "what is known is not told again");
+    assert.ok(keys.asked.includes("b 9 t"), "results that the client has seen are not sent again");
   });
 
-  it("leave no wait and no timer behind when the client goes, even just before it is told something", async () => {
+  it("release all queries and timers if the client disconnects just before a send", async () => {
     const keys = new Keys();
     const clock = new StreamClock();
     const { port } = await start(keys.script, {}, {}, { platform: { ...testOptions(new ScriptedBackend({})).platform, clock } });
     const onTold = (count: number): void => {
-      if (count !== 1 || clock.held !== undefined) return; // the head of the answer can come alone
+      // The response head may arrive by itself.
+      if (count !== 1 || clock.held !== undefined) return;
       assert.equal(clock.beats.size, 1);
       clock.held = [];
       keys.write("a", 9);
     };
-    await follow(port, "/v1/watch?on=kv/a", { count: 1, onTold });
+    await follow(port, "/v1/watch?on=kv/a", { count: 1, onEvents: onTold });
     while (clock.beats.size > 0) await turns(1);
     assert.equal(clock.held?.length, 1);
     for (const send of clock.held ?? []) send();
     assert.deepEqual([clock.beats.size, keys.waiting.size], [0, 0]);
   });
 
-  it("tell once that a read is refused, and what is blocked stays so", async () => {
+  it("send one refused event for a denied read or a blocked endpoint", async () => {
     const keys = new Keys();
     const { port } = await start(keys.script, { blockEndpoints: ["/v1/kv/secret"] });
-    const told = await follow(port, `/v1/watch?on=kv/secret&on=${encodeURIComponent("kv/a?token=bad")}&on=kv/b`, { count: 3 });
-    const outcomes = told.map(({ event, data }) => `${event} ${data.Watch} ${data.Status}`).sort();
+    const events = await follow(port, `/v1/watch?on=kv/secret&on=${encodeURIComponent("kv/a?token=bad")}&on=kv/b`, { count: 3 });
+    const outcomes = events.map(({ event, data }) => `${event} ${data.Watch} ${data.Status}`).sort();
     assert.deepEqual(outcomes, ["change kv/b 200", "refused kv/a?token=bad 403", "refused kv/secret 403"]);
   });
 
-  it("refuse what cannot wait", async () => {
+  it("reject reads that do not support blocking", async () => {
     const { port } = await start();
-    for (const [target, complaint] of [
+    for (const [target, message] of [
       ["/v1/watch", "Missing on"],
-      ["/v1/watch?on=status/leader", "no read that can wait"],
-      ["/v1/watch?on=query/q/execute", "no read that can wait"],
-      ["/v1/watch?on=query/q/explain", "no read that can wait"],
-      ["/v1/watch?on=operator/autopilot/health", "no read that can wait"],
-      ["/v1/watch?on=engine/secrets", "no read that can wait"],
-      ["/v1/watch?on=agent/self", "no read that can wait"],
+      ["/v1/watch?on=status/leader", "does not support blocking queries"],
+      ["/v1/watch?on=query/q/execute", "does not support blocking queries"],
+      ["/v1/watch?on=query/q/explain", "does not support blocking queries"],
+      ["/v1/watch?on=operator/autopilot/health", "does not support blocking queries"],
+      ["/v1/watch?on=engine/secrets", "does not support blocking queries"],
+      ["/v1/watch?on=agent/self", "does not support blocking queries"],
       ["/v1/watch?on=kv/a%3Findex%3Dx", "Invalid index"],
     ] as const) {
       const answer = await get(port, target);
-      assert.equal(statusOf(answer), 400);
-      assert.ok(bodyOf(answer).includes(complaint), answer);
+      assert.equal(getResponseStatus(answer), 400);
+      assert.ok(getResponseBody(answer).includes(message), answer);
     }
   });
 });
@@ -198,7 +199,7 @@ describe("failures on a watch stream", () => {
       for (const read of ["kv/a", "health/service/web"]) {
         const plain = await get(port, `/v1/${read}`);
         const [first] = await follow(port, `/v1/watch?on=${read}`, { count: 1 });
-        const expected = [transient.includes(code) ? "retrying" : "refused", statusOf(plain), bodyOf(plain)];
+        const expected = [transient.includes(code) ? "retrying" : "refused", getResponseStatus(plain), getResponseBody(plain)];
         assert.deepEqual([first?.event, first?.data.Status, first?.data.Body ?? ""], expected);
       }
     });

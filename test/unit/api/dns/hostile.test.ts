@@ -8,7 +8,7 @@ import { encodeReply } from "../../../../src/api/dns/encode.ts";
 import { buildInternalQuestion } from "../../../../src/api/dns/question.ts";
 import { textRecord } from "../../../../src/api/dns/records.ts";
 import { emptyReply } from "../../../../src/api/dns/reply.ts";
-import { numbers } from "../../../support/numbers.ts";
+import { createSeededRandom } from "../../../support/numbers.ts";
 import { until } from "../../../support/until.ts";
 import { encodeTestQuery, exchangeTcp, exchangeUdp, queryDns } from "./client.ts";
 import { buildInstances, TestDns } from "./support.ts";
@@ -22,7 +22,7 @@ async function isServing(dns: TestDns, how = ""): Promise<boolean> {
 describe("DNS under hostile input", () => {
   it("keeps serving after thousands of malformed messages and counts them", async () => {
     await using dns = await TestDns.start(WEB);
-    const next = numbers(7);
+    const next = createSeededRandom(7);
     const socket = dgram.createSocket("udp4");
     const good = encodeTestQuery("SRV web.service.consul edns=1232 subnet=10.0.0.0/8");
     for (let round = 0; round < 3_000; round++) {

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { Api } from "../../../support/api.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { queryDns, type TestDnsResponse } from "./client.ts";
 import { QUERIES, REGISTRATIONS } from "./fixture.ts";
@@ -35,7 +35,7 @@ export class DnsAgent implements AsyncDisposable {
 
   /** Starts an agent and waits until it is ready. */
   static async start(program: string, config: Readonly<Record<string, unknown>>): Promise<DnsAgent> {
-    const directory = scratchFolder("dns");
+    const directory = createTempDirectory("dns");
     const address = `${await freeLoopback()}.1`;
     const file = writeConfig(directory, config);
     const args = ["agent", "-dev", `-bind=${address}`, `-client=${address}`, `-config-file=${file}`];
@@ -55,7 +55,7 @@ export class DnsAgent implements AsyncDisposable {
   /** Replaces the configuration and reloads the agent. */
   async reconfigure(config: Readonly<Record<string, unknown>>): Promise<void> {
     writeConfig(this.#directory, config);
-    const { status } = await this.api.ask("PUT", "/v1/agent/reload");
+    const { status } = await this.api.request("PUT", "/v1/agent/reload");
     assert.equal(status, 200);
   }
 
@@ -69,7 +69,7 @@ export class DnsAgent implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.api.close();
     await this.#program.kill();
-    removeFolder(this.#directory);
+    removeDirectory(this.#directory);
   }
 }
 

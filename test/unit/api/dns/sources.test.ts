@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { DnsOptions, LocalReads } from "../../../../src/api/dns/index.ts";
-import type { RequestOf } from "../../../../src/model/index.ts";
+import type { MethodRequest } from "../../../../src/model/index.ts";
 import { queryDns } from "./client.ts";
 import { buildInstances, TestDns } from "./support.ts";
 
@@ -59,7 +59,7 @@ describe("DNS with use_cache", () => {
   it("reads from the agent cache with cache_max_age as the maximum age", async () => {
     const maxAges: (number | undefined)[] = [];
     const cache: DnsOptions["cache"] = {
-      get: async (_method, _request: RequestOf<"Health.ServiceNodes"> | RequestOf<"Query.Execute">, { maxAgeMs }) => {
+      get: async (_method, _request: MethodRequest<"Health.ServiceNodes"> | MethodRequest<"Query.Execute">, { maxAgeMs }) => {
         maxAges.push(maxAgeMs);
         return { answer: { value: CACHED, meta: { index: 1, lastContactMs: 0, knownLeader: true } } as never };
       },

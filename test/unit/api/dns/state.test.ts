@@ -7,7 +7,7 @@ import { queryDns, type TestDnsResponse } from "./client.ts";
 
 const DNS = { ...createServerConfig(1).dns, listen: ["127.0.0.1:0"] };
 
-async function asked(node: RunningNode, text: string): Promise<TestDnsResponse | undefined> {
+async function query(node: RunningNode, text: string): Promise<TestDnsResponse | undefined> {
   return queryDns({ server: "127.0.0.1", port: Number(node.dnsAddresses[0]?.split(":")[1]), text });
 }
 
@@ -55,20 +55,20 @@ describe("DNS backed by server state", () => {
     const [node] = cluster.nodes;
     assert(node !== undefined);
     for (let n = 1; n <= 20; n++) {
-      assert.equal((await asked(node, "A web.service.consul"))?.answer.length, n - 1 > 3 ? 3 : n - 1);
-      assert.equal((await asked(node, "A web.service.consul edns=4096"))?.answer.length, n - 1);
+      assert.equal((await query(node, "A web.service.consul"))?.answer.length, n - 1 > 3 ? 3 : n - 1);
+      assert.equal((await query(node, "A web.service.consul edns=4096"))?.answer.length, n - 1);
       await registerWeb(node, `n${n}`, `10.0.0.${n}`);
     }
     await registerWeb(node, "n7", "10.0.0.7", "critical");
-    const { answer = [] } = (await asked(node, "A web.service.consul edns=4096")) ?? {};
+    const { answer = [] } = (await query(node, "A web.service.consul edns=4096")) ?? {};
     assert.equal(answer.length, 19);
     assert.ok(!answer.some((record) => record.endsWith(" 10.0.0.7")));
     await node.backend.call("Catalog.Deregister", { node: "n1", serviceId: "", checkId: "", options: WRITE });
-    assert.equal((await asked(node, "A n1.node.consul"))?.head, "NXDOMAIN qr aa rd");
-    assert.equal((await asked(node, "A web.service.consul edns=4096"))?.answer.length, 18);
-    assert.equal((await asked(node, "PTR 2.0.0.10.in-addr.arpa"))?.answer[0], "2.0.0.10.in-addr.arpa 0 IN PTR n2.node.dc1.consul");
+    assert.equal((await query(node, "A n1.node.consul"))?.head, "NXDOMAIN qr aa rd");
+    assert.equal((await query(node, "A web.service.consul edns=4096"))?.answer.length, 18);
+    assert.equal((await query(node, "PTR 2.0.0.10.in-addr.arpa"))?.answer[0], "2.0.0.10.in-addr.arpa 0 IN PTR n2.node.dc1.consul");
     await registerWeb(node, "n2", "10.0.9.2");
-    assert.equal((await asked(node, "PTR 2.9.0.10.in-addr.arpa"))?.answer[0], "2.9.0.10.in-addr.arpa 0 IN PTR n2.node.dc1.consul");
+    assert.equal((await query(node, "PTR 2.9.0.10.in-addr.arpa"))?.answer[0], "2.9.0.10.in-addr.arpa 0 IN PTR n2.node.dc1.consul");
   });
 
   it("serves stale local state when there is no leader", async () => {
@@ -76,11 +76,11 @@ describe("DNS backed by server state", () => {
     const [first, second, third] = cluster.nodes;
     assert(first !== undefined && second !== undefined && third !== undefined);
     await registerWeb(first, "n1", "10.0.0.1");
-    await until("the third server has the service", async () => (await asked(third, "A web.service.consul"))?.answer.length === 1);
+    await until("the third server has the service", async () => (await query(third, "A web.service.consul"))?.answer.length === 1);
     await first[Symbol.asyncDispose]();
     await second[Symbol.asyncDispose]();
     await until("there is no leader", () => third.raft.status().leader === undefined);
-    for (const name of ["web.service.consul", "n1.node.consul"]) assert.equal((await asked(third, `A ${name}`))?.answer.length, 1);
+    for (const name of ["web.service.consul", "n1.node.consul"]) assert.equal((await query(third, `A ${name}`))?.answer.length, 1);
   });
 
   it("queries the leader when allow_stale is off, and returns SERVFAIL without SOA if there is none", async () => {
@@ -88,10 +88,10 @@ describe("DNS backed by server state", () => {
     const [first, second] = cluster.nodes;
     assert(first !== undefined && second !== undefined);
     await registerWeb(first, "n1", "10.0.0.1");
-    assert.equal((await asked(second, "A web.service.consul"))?.answer.length, 1);
+    assert.equal((await query(second, "A web.service.consul"))?.answer.length, 1);
     await first[Symbol.asyncDispose]();
     await until("there is no leader", () => second.raft.status().leader === undefined);
-    const response = await asked(second, "A web.service.consul");
+    const response = await query(second, "A web.service.consul");
     assert.deepEqual([response?.head, response?.authority], ["SERVFAIL qr aa rd", []]);
   });
 });

@@ -2,7 +2,7 @@ import dgram from "node:dgram";
 import net from "node:net";
 import dnsPacket, { type DecodedPacket, type StringAnswer } from "dns-packet";
 import { type DnsOptions, type DnsServer, type DnsSettings, startDns } from "../../../../src/api/dns/index.ts";
-import { type RealPlatform, realPlatform } from "../../../../src/lib/platform/index.ts";
+import { type RealPlatform, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import type { CheckedInstance } from "../../../../src/model/index.ts";
@@ -51,7 +51,7 @@ export class TestDns implements AsyncDisposable {
   #server: DnsServer | undefined;
 
   private constructor() {
-    this.platform = realPlatform(this.#scope, { log: { level: "error", write: () => {} } });
+    this.platform = createRealPlatform(this.#scope, { log: { level: "error", write: () => {} } });
   }
 
   static async start(

@@ -5,8 +5,8 @@ import { Door } from "./support.ts";
 
 const CREATE = { method: "POST", path: "/v1.41/containers/create" };
 
-/** Who shows no token may do nothing on the host. */
-async function guarded(): Promise<{ readonly door: Door; readonly passed: string[] }> {
+/** Starts an API server that denies host access to requests without a token. */
+async function startWithAcls(): Promise<{ readonly door: Door; readonly passed: string[] }> {
   const passed: string[] = [];
   const door = await Door.open(
     (request, response) => {
@@ -23,11 +23,11 @@ async function guarded(): Promise<{ readonly door: Door; readonly passed: string
 }
 
 describe("engine API under access control", () => {
-  it("lets a token look at containers, and another one run them", async () => {
-    const { door, passed } = await guarded();
+  it("requires host:read to list containers and host:write to run them", async () => {
+    const { door, passed } = await startWithAcls();
     await using _ = door;
     const status = async (method: string, path: string, token: string): Promise<number> =>
-      (await door.ask(method, path, { headers: token === "" ? {} : { "X-Consul-Token": token } })).status;
+      (await door.send(method, path, { headers: token === "" ? {} : { "X-Consul-Token": token } })).status;
 
     assert.deepEqual(await Promise.all(["", "looks", "runs"].map((token) => status("GET", "/v1.41/containers/json", token))), [403, 200, 200]);
     assert.deepEqual(await Promise.all(["", "looks", "runs"].map((token) => status("POST", "/v1.41/containers/a/exec", token))), [403, 403, 200]);
@@ -35,20 +35,20 @@ describe("engine API under access control", () => {
       assert.equal(await status("GET", path, "looks"), 403, path);
     assert.equal(await status("GET", "/_ping", ""), 200);
     assert.equal(await status("GET", "/containers/json", "nobody's"), 403);
-    assert.ok(passed.length > 0 && passed.every((line) => !/looks|runs/.test(line)), "the engine is shown no token");
+    assert.ok(passed.length > 0 && passed.every((line) => !/looks|runs/.test(line)), "the token is not forwarded to the engine");
   });
 
-  it("says in Docker's form which permission was missing for which token", async () => {
-    const { door } = await guarded();
+  it("names the missing permission and the token in a Docker-style error", async () => {
+    const { door } = await startWithAcls();
     await using _ = door;
-    const { json } = await door.ask(CREATE.method, CREATE.path, { body: "{}", headers: { "X-Consul-Token": "looks" } });
+    const { json } = await door.send(CREATE.method, CREATE.path, { body: "{}", headers: { "X-Consul-Token": "looks" } });
     assert.deepEqual(json, { message: "Permission denied (missing host: write, token looks)" });
-    const [record] = await until("it is written down", () => (door.audited.length > 0 ? door.audited : undefined));
+    const [record] = await until("the audit record is written", () => (door.audited.length > 0 ? door.audited : undefined));
     assert.deepEqual([record?.accessorId, record?.status, record?.path], ["accessor of looks", 403, "/containers/create"]);
   });
 
-  it("asks the same of requests that take their connection over", async () => {
-    const { door, passed } = await guarded();
+  it("applies the same rules to upgrade requests", async () => {
+    const { door, passed } = await startWithAcls();
     await using _ = door;
     const upgrade = async (token: string): Promise<string> => {
       const socket = door.raw();
@@ -62,29 +62,29 @@ describe("engine API under access control", () => {
     assert.deepEqual(passed, ["POST /v1.41/exec/1/start"]);
   });
 
-  it("shows the cluster's networks without those of the engine, and makes none there", async () => {
-    const { door } = await guarded();
+  it("hides local networks without host:read and denies creating them without host:write", async () => {
+    const { door } = await startWithAcls();
     await using _ = door;
     door.swarm.answers = () => ({ status: 200, body: [{ Name: "shared", Id: "n1" }] });
     const names = async (token: string) => {
-      const { json } = await door.ask("GET", "/networks", { headers: { "X-Consul-Token": token } });
+      const { json } = await door.send("GET", "/networks", { headers: { "X-Consul-Token": token } });
       return (json as { Name: string }[]).map(({ Name }) => Name);
     };
     assert.deepEqual([await names("nobody's"), await names("looks")], [["shared"], ["shared", "bridge"]]);
-    const { status } = await door.ask("POST", "/networks/create", { body: '{"Name":"mine","Driver":"bridge"}', headers: { "X-Consul-Token": "looks" } });
+    const { status } = await door.send("POST", "/networks/create", { body: '{"Name":"mine","Driver":"bridge"}', headers: { "X-Consul-Token": "looks" } });
     assert.equal(status, 403);
   });
 
-  it("asks the cluster with the token of the request", async () => {
-    const { door } = await guarded();
+  it("uses the request's token for cluster calls", async () => {
+    const { door } = await startWithAcls();
     await using _ = door;
     const tokens: string[] = [];
     door.swarm.answers = function (this: { readonly token: string }) {
       tokens.push(this.token);
       return { status: 200, body: [] };
     };
-    await door.ask("GET", "/services", { headers: { "X-Consul-Token": "runs" } });
-    await door.ask("GET", "/services");
+    await door.send("GET", "/services", { headers: { "X-Consul-Token": "runs" } });
+    await door.send("GET", "/services");
     assert.deepEqual(tokens, ["runs", ""]);
   });
 });

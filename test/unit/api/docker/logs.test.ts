@@ -11,67 +11,67 @@ const lines = (taskId: string, stream: "stdout" | "stderr", text: string): TaskL
 });
 
 async function withLogs(TTY: boolean): Promise<Door> {
-  const door = await Door.open();
-  door.swarm.answers = ({ path }) => ({
+  const api = await Door.open();
+  api.swarm.answers = ({ path }) => ({
     status: path === "/services/nosuch" ? 404 : 200,
     body: path.startsWith("/tasks/")
       ? { NodeID: "n", ServiceID: "s" }
       : { ID: "s", Spec: { TaskTemplate: { ContainerSpec: { TTY } } }, message: "service nosuch not found" },
   });
-  door.swarm.written = [lines("t1", "stdout", "one"), lines("t2", "stderr", "two")];
-  return door;
+  api.swarm.written = [lines("t1", "stdout", "one"), lines("t2", "stderr", "two")];
+  return api;
 }
 
-describe("logs of a service", () => {
-  it("come in frames, with who wrote them and when, as the command line reads them", async () => {
-    await using door = await withLogs(false);
-    const { text } = await door.ask("GET", "/services/web/logs?stdout=1&stderr=1&details=1&timestamps=1");
-    const who = (task: string): string => `com.docker.swarm.node.id=n,com.docker.swarm.service.id=s,com.docker.swarm.task.id=${task}`;
+describe("service logs", () => {
+  it("are framed, with timestamps and task details in the Docker CLI's format", async () => {
+    await using api = await withLogs(false);
+    const { text } = await api.send("GET", "/services/web/logs?stdout=1&stderr=1&details=1&timestamps=1");
+    const details = (task: string): string => `com.docker.swarm.node.id=n,com.docker.swarm.service.id=s,com.docker.swarm.task.id=${task}`;
     const wanted = [
-      encodeDockerFrame(1, Buffer.from(`2023-11-14T22:13:20.500000000Z ${who("t1")} one\n`)),
-      encodeDockerFrame(2, Buffer.from(`2023-11-14T22:13:20.500000000Z ${who("t2")} two\n`)),
+      encodeDockerFrame(1, Buffer.from(`2023-11-14T22:13:20.500000000Z ${details("t1")} one\n`)),
+      encodeDockerFrame(2, Buffer.from(`2023-11-14T22:13:20.500000000Z ${details("t2")} two\n`)),
     ];
     assert.equal(text, Buffer.concat(wanted).toString());
   });
 
-  it("come as they are from a terminal", async () => {
-    await using door = await withLogs(true);
-    assert.equal((await door.ask("GET", "/services/web/logs?stdout=1&stderr=1")).text, "one\ntwo\n");
+  it("are not framed if the service has a TTY", async () => {
+    await using api = await withLogs(true);
+    assert.equal((await api.send("GET", "/services/web/logs?stdout=1&stderr=1")).text, "one\ntwo\n");
   });
 
-  it("end with an error that names the nodes that did not answer", async () => {
-    await using door = await withLogs(false);
-    door.swarm.written = [{ kind: "missing", nodes: [{ id: "n2", name: "h2" }] }];
-    assert.match((await door.ask("GET", "/services/web/logs?stdout=1")).text, /incomplete log stream.*node h2 is not available/s);
+  it("end with an error that names unresponsive nodes", async () => {
+    await using api = await withLogs(false);
+    api.swarm.written = [{ kind: "missing", nodes: [{ id: "n2", name: "h2" }] }];
+    assert.match((await api.send("GET", "/services/web/logs?stdout=1")).text, /incomplete log stream.*node h2 is not available/s);
   });
 
   for (const hasTerminal of [false, true]) {
     it(`report unreadable tasks and missing nodes ${hasTerminal ? "with" : "without"} a terminal`, async () => {
-      await using door = await withLogs(hasTerminal);
-      door.swarm.written = [
+      await using api = await withLogs(hasTerminal);
+      api.swarm.written = [
         { kind: "fault", taskId: "t1", fault: "disk error" },
         lines("t2", "stdout", "two"),
         { kind: "missing", nodes: [{ id: "n2", name: "h2" }] },
       ];
-      const { text } = await door.ask("GET", "/services/web/logs?stdout=1&stderr=1");
+      const { text } = await api.send("GET", "/services/web/logs?stdout=1&stderr=1");
       assert.match(text, /logs of this task are incomplete: disk error\n.*two\n.*node h2 is not available/s);
     });
   }
 
-  it("are refused without a stream, for a tail that is no number, and of a service that is not there", async () => {
-    await using door = await withLogs(false);
-    const refusal = async (target: string): Promise<unknown> => ((await door.ask("GET", target)).json as { message: string }).message;
-    assert.equal(await refusal("/services/web/logs"), "Bad parameters: you must choose at least one stream");
-    assert.equal(await refusal("/services/web/logs?stdout=1&tail=x"), 'tail value must be a positive integer or "all"');
-    assert.equal(await refusal("/services/nosuch/logs?stdout=1"), "service nosuch not found");
+  it("are rejected without a stream, with an invalid tail, or for an unknown service", async () => {
+    await using api = await withLogs(false);
+    const getErrorMessage = async (target: string): Promise<unknown> => ((await api.send("GET", target)).json as { message: string }).message;
+    assert.equal(await getErrorMessage("/services/web/logs"), "Bad parameters: you must choose at least one stream");
+    assert.equal(await getErrorMessage("/services/web/logs?stdout=1&tail=x"), 'tail value must be a positive integer or "all"');
+    assert.equal(await getErrorMessage("/services/nosuch/logs?stdout=1"), "service nosuch not found");
   });
 });
 
-describe("lists that are waited on", () => {
-  it("come with the index to ask with next", async () => {
-    await using door = await Door.open();
-    assert.equal((await door.ask("GET", "/services?index=7&wait=1s")).headers["x-consul-index"], "8");
-    assert.equal((await door.ask("GET", "/services")).headers["x-consul-index"], undefined);
-    assert.equal((await door.ask("GET", "/tasks?index=x")).status, 400);
+describe("blocking queries", () => {
+  it("return the next index in X-Consul-Index", async () => {
+    await using api = await Door.open();
+    assert.equal((await api.send("GET", "/services?index=7&wait=1s")).headers["x-consul-index"], "8");
+    assert.equal((await api.send("GET", "/services")).headers["x-consul-index"], undefined);
+    assert.equal((await api.send("GET", "/tasks?index=x")).status, 400);
   });
 });

@@ -26,62 +26,64 @@ const ON_ENGINE: Readonly<Record<string, object>> = {
   bridge: { Name: "bridge", Id: "f01", Labels: {} },
 };
 
-/** A node whose cluster has the networks above, and whose engine those of `local`. */
-async function opened(local: readonly string[]): Promise<Door> {
-  const door = await Door.open((request, response) => {
+/**
+ * Starts a node whose cluster has the networks above and whose engine has those named in `local`.
+ */
+async function startWithNetworks(local: readonly string[]): Promise<Door> {
+  const api = await Door.open((request, response) => {
     const name = /networks\/([^?]+)/.exec(request.url ?? "")?.[1] ?? "";
     const found = local.includes(name) ? ON_ENGINE[name] : undefined;
     response.writeHead(found === undefined ? 404 : 200, { "Content-Type": "application/json" });
     response.end(JSON.stringify(found ?? { message: `network ${name} not found` }));
   });
-  door.swarm.answers = ({ path }: EngineRequest): EngineResponse => {
+  api.swarm.answers = ({ path }: EngineRequest): EngineResponse => {
     const found = [OVERLAY, BRIDGE].find(({ Name, Id }) => [Name, Id].includes(path.slice("/networks/".length)));
     return found === undefined ? { status: 404, body: { message: "not found" } } : { status: 200, body: found };
   };
-  return door;
+  return api;
 }
 
-describe("a network of the cluster", () => {
-  it("is shown with who is on it where the node has it too", async () => {
-    await using door = await opened(["app"]);
+describe("a swarm network", () => {
+  it("includes containers, peers and endpoints if a local container uses it", async () => {
+    await using api = await startWithNetworks(["app"]);
     const { Peers, Services } = OVERLAY;
     const [first, second] = Services.web.Tasks;
     const here = { ...OVERLAY, Labels: {}, Containers: { c1: { Name: "web.1.a", EndpointID: "e1" } }, Peers };
     for (const name of ["app", "app0"]) {
-      const { json } = await door.ask("GET", `/v1.41/networks/${name}?verbose=true`);
+      const { json } = await api.send("GET", `/v1.41/networks/${name}?verbose=true`);
       assert.deepEqual(json, { ...here, Services: { web: { ...Services.web, Tasks: [{ ...first, EndpointID: "e1" }, second] } } });
     }
   });
 
-  it("knows names also for a container that is made there by hand, unless it was told whom to ask", async () => {
-    const made: unknown[] = [];
-    await using door = await Door.open(async (request, response) => {
+  it("provides DNS servers to a standalone container that does not specify its own", async () => {
+    const created: unknown[] = [];
+    await using api = await Door.open(async (request, response) => {
       const chunks: Buffer[] = [];
       for await (const chunk of request) chunks.push(chunk as Buffer);
-      if (request.method === "POST") made.push(JSON.parse(Buffer.concat(chunks).toString()));
+      if (request.method === "POST") created.push(JSON.parse(Buffer.concat(chunks).toString()));
       response.writeHead(request.method === "POST" ? 201 : 200, { "Content-Type": "application/json" });
       response.end(JSON.stringify({ Labels: request.url?.endsWith("/app") === true ? { "io.kvorum.network.resolvers": "10.0.1.1 9.9.9.9" } : {} }));
     });
     const create = async (HostConfig: object): Promise<unknown> => {
-      const { status } = await door.ask("POST", "/v1.41/containers/create?name=x", { body: JSON.stringify({ Image: "a", HostConfig }) });
+      const { status } = await api.send("POST", "/v1.41/containers/create?name=x", { body: JSON.stringify({ Image: "a", HostConfig }) });
       assert.equal(status, 201);
-      return made.pop();
+      return created.pop();
     };
     const host = { NetworkMode: "app", Memory: 1 };
     assert.deepEqual(await create(host), { Image: "a", HostConfig: { ...host, Dns: ["10.0.1.1", "9.9.9.9"] } });
     for (const other of [{ ...host, Dns: ["1.1.1.1"] }, { NetworkMode: "mine" }, {}]) assert.deepEqual(await create(other), { Image: "a", HostConfig: other });
   });
 
-  it("that containers cannot be attached to by hand is named as such", async () => {
-    await using door = await Door.open((request, response) => {
+  it("that is not attachable causes a descriptive error on container start", async () => {
+    await using api = await Door.open((request, response) => {
       const name = (request.url ?? "").split("/")[3];
       const message = name === "used" ? "remote: network used not manually attachable" : `network ${name} not found`;
       response.writeHead(name === "good" ? 204 : name === "used" ? 500 : 404, { "Content-Type": "application/json" });
       response.end(name === "good" ? undefined : JSON.stringify({ message }));
     });
-    door.swarm.answers = ({ path }) => (path === "/networks/quiet" ? { status: 200, body: { Name: "quiet", Attachable: false } } : { status: 404, body: {} });
+    api.swarm.answers = ({ path }) => (path === "/networks/quiet" ? { status: 200, body: { Name: "quiet", Attachable: false } } : { status: 404, body: {} });
     const start = async (id: string): Promise<unknown> => {
-      const { status, json } = await door.ask("POST", `/v1.41/containers/${id}/start`);
+      const { status, json } = await api.send("POST", `/v1.41/containers/${id}/start`);
       return [status, (json as { readonly message?: string } | undefined)?.message];
     };
     assert.deepEqual(await start("good"), [204, undefined]);
@@ -92,43 +94,43 @@ describe("a network of the cluster", () => {
     }
   });
 
-  it("is listed by a worker that uses it while nobody leads the cluster", async () => {
-    await using door = await Door.open((_request, response) => {
+  it("is listed by a worker that uses it, even without a leader", async () => {
+    await using api = await Door.open((_request, response) => {
       response.writeHead(200, { "Content-Type": "application/json" });
       response.end(JSON.stringify(Object.values(ON_ENGINE)));
     });
-    door.swarm.answers = () => Promise.reject(new KvorumError("no-leader", "No cluster leader"));
-    assert.equal((await door.ask("GET", "/v1.41/networks")).status, 500);
-    door.swarm.local = { ...door.swarm.local, manager: false };
-    assert.deepEqual((await door.ask("GET", "/v1.41/networks")).json, [
+    api.swarm.answers = () => Promise.reject(new KvorumError("no-leader", "No cluster leader"));
+    assert.equal((await api.send("GET", "/v1.41/networks")).status, 500);
+    api.swarm.local = { ...api.swarm.local, manager: false };
+    assert.deepEqual((await api.send("GET", "/v1.41/networks")).json, [
       { ...ON_ENGINE["app"], Id: "app0", Driver: "overlay", Scope: "swarm" },
       ON_ENGINE["bridge"],
     ]);
   });
 
-  it("is shown as the node has programmed it", async () => {
-    await using door = await opened(["app"]);
-    door.swarm.programmed = async (id) =>
+  it("reports the node's data plane state", async () => {
+    await using api = await startWithNetworks(["app"]);
+    api.swarm.programmed = async (id) =>
       id === "app0" ? { addresses: { "10.0.1.4": "10.0.0.9" }, virtualIps: { "10.0.1.2": ["10.0.1.3", "10.0.1.4"] } } : undefined;
-    const { Peers, Addresses, VirtualIPs } = (await door.ask("GET", "/v1.41/networks/app")).json as Readonly<Record<string, unknown>>;
+    const { Peers, Addresses, VirtualIPs } = (await api.send("GET", "/v1.41/networks/app")).json as Readonly<Record<string, unknown>>;
     assert.deepEqual(Peers, [
-      { Name: "0123456789ab", IP: door.swarm.state().nodeAddress },
+      { Name: "0123456789ab", IP: api.swarm.state().nodeAddress },
       { Name: "", IP: "10.0.0.9" },
     ]);
     assert.deepEqual([Addresses, VirtualIPs], [{ "10.0.1.4": "10.0.0.9" }, { "10.0.1.2": ["10.0.1.3", "10.0.1.4"] }]);
   });
 
-  it("is shown without them where no container uses it", async () => {
-    await using door = await opened([]);
+  it("omits peers and services if no local container uses it", async () => {
+    await using api = await startWithNetworks([]);
     const { Peers: _p, Services: _s, ...plain } = OVERLAY;
-    assert.deepEqual((await door.ask("GET", "/v1.41/networks/app")).json, plain);
+    assert.deepEqual((await api.send("GET", "/v1.41/networks/app")).json, plain);
   });
 
-  it("that each engine has for itself is found by its id or in the scope of the swarm; otherwise the engine's is meant", async () => {
-    await using door = await opened(["bridge"]);
-    const idOf = async (path: string): Promise<unknown> => ((await door.ask("GET", path)).json as { readonly Id?: string }).Id;
+  it("that is predefined is selected only by ID or swarm scope", async () => {
+    await using api = await startWithNetworks(["bridge"]);
+    const getId = async (path: string): Promise<unknown> => ((await api.send("GET", path)).json as { readonly Id?: string }).Id;
     assert.deepEqual(
-      [await idOf("/v1.41/networks/bridge?scope=swarm"), await idOf("/v1.41/networks/bridge0"), await idOf("/v1.41/networks/bridge")],
+      [await getId("/v1.41/networks/bridge?scope=swarm"), await getId("/v1.41/networks/bridge0"), await getId("/v1.41/networks/bridge")],
       ["bridge0", "bridge0", "f01"],
     );
   });

@@ -3,32 +3,34 @@ import { createServer, type IncomingMessage, type RequestListener, request } fro
 import { type AddressInfo, connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type LocalSwarm, openEngineApi, type SwarmPort } from "../../../../src/api/docker/index.ts";
-import { type AuditRecord, realPlatform } from "../../../../src/lib/platform/index.ts";
+import { type LocalSwarm, openEngineApi, type SwarmNodeApi } from "../../../../src/api/docker/index.ts";
+import { type AuditRecord, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import type { ClusterEvent, EngineRequest, EngineResponse, TaskLogs } from "../../../../src/model/index.ts";
 
-export interface Answered {
+export interface TestResponse {
   readonly status: number;
   readonly headers: IncomingMessage["headers"];
   readonly text: string;
-  /** `undefined`: the body is no JSON. */
+  /** `undefined` if the body is not JSON. */
   readonly json: unknown;
 }
 
-/** A swarm that answers every request with what it was asked. */
-export class FakeSwarm implements SwarmPort {
+/** A fake swarm that records requests and, by default, echoes their path. */
+export class FakeSwarm implements SwarmNodeApi {
   local: LocalSwarm = { state: "active", nodeId: "node1", nodeAddress: "10.0.0.1", manager: true, error: "", managers: [] };
   readonly asked: EngineRequest[] = [];
-  /** What each token may do on the host; missing: there is no access control. The agent's own is the empty one. */
+  /**
+   * Host access by token, or absent if ACLs are disabled. The empty string is the agent's token.
+   */
   tokens?: Readonly<Record<string, "deny" | "read" | "write">>;
-  /** With which the last request was asked. */
+  /** The token that this instance uses. */
   token = "";
-  programmed?: NonNullable<SwarmPort["programmed"]>;
+  programmed?: NonNullable<SwarmNodeApi["programmed"]>;
   answers: (request: EngineRequest) => EngineResponse | Promise<EngineResponse> = ({ path }) => ({ status: 200, body: { path } });
 
-  withToken(token: string): SwarmPort {
+  withToken(token: string): SwarmNodeApi {
     return Object.assign(Object.create(this) as FakeSwarm, { token });
   }
   async accessorId(): Promise<string> {
@@ -49,7 +51,7 @@ export class FakeSwarm implements SwarmPort {
   readonly init = (request: EngineRequest): Promise<EngineResponse> => this.request(request);
   readonly join = this.init;
   readonly unlock = this.init;
-  /** What tasks have written. */
+  /** The task logs to return. */
   written: readonly TaskLogs[] = [];
   async *logs(): AsyncIterable<TaskLogs> {
     yield* this.written;
@@ -58,7 +60,7 @@ export class FakeSwarm implements SwarmPort {
     return minIndex + 1;
   }
   readonly #listeners = new Set<(event: ClusterEvent) => void>();
-  tell(event: ClusterEvent): void {
+  emit(event: ClusterEvent): void {
     for (const listener of this.#listeners) listener(event);
   }
   onEvent(listener: (event: ClusterEvent) => void): void {
@@ -67,43 +69,46 @@ export class FakeSwarm implements SwarmPort {
   readonly leave = async ({ force }: { readonly force: boolean }): Promise<EngineResponse> => ({ status: force ? 200 : 503, body: undefined });
 }
 
-/** The door with a swarm that is not real, in a folder of its own. */
+/** An Engine API server with a fake swarm, listening on a socket in a temporary directory. */
 export class Door implements AsyncDisposable {
   readonly swarm = new FakeSwarm();
-  /** What the audit log was told. */
+  /** The audit records written so far. */
   readonly audited: AuditRecord[] = [];
   readonly #scope = new Scope();
-  readonly #folder: string;
+  readonly #directory: string;
 
-  private constructor(folder: string) {
-    this.#folder = folder;
-    this.#scope.defer(() => rm(folder, { recursive: true, force: true }));
+  private constructor(directory: string) {
+    this.#directory = directory;
+    this.#scope.defer(() => rm(directory, { recursive: true, force: true }));
   }
 
   get socketPath(): string {
-    return join(this.#folder, "api.sock");
+    return join(this.#directory, "api.sock");
   }
 
-  /** `engine`: what answers in the engine's place; `undefined`: this node has none. */
+  /**
+   * Starts the server. `engine` handles requests to the fake engine; omit it for a node without
+   * one.
+   */
   static async open(engine?: RequestListener, onUpgrade?: (request: IncomingMessage, socket: Socket, first: Buffer) => void): Promise<Door> {
-    const door = new Door(await mkdtemp(join(tmpdir(), "kvorum-engine-")));
-    const host = engine === undefined ? "" : await door.#engine(engine, onUpgrade);
+    const fixture = new Door(await mkdtemp(join(tmpdir(), "kvorum-engine-")));
+    const host = engine === undefined ? "" : await fixture.#engine(engine, onUpgrade);
     const platform = {
-      ...realPlatform(door.#scope, { log: { level: "error", write: () => undefined } }),
-      audit: (record: AuditRecord): void => void door.audited.push(record),
+      ...createRealPlatform(fixture.#scope, { log: { level: "error", write: () => undefined } }),
+      audit: (record: AuditRecord): void => void fixture.audited.push(record),
     };
-    door.#scope.use(await openEngineApi({ api: `unix://${door.socketPath}`, engine: host, port: door.swarm, platform }));
-    return door;
+    fixture.#scope.use(await openEngineApi({ api: `unix://${fixture.socketPath}`, engine: host, port: fixture.swarm, platform }));
+    return fixture;
   }
 
-  async #engine(answer: RequestListener, onUpgrade?: (request: IncomingMessage, socket: Socket, first: Buffer) => void): Promise<string> {
+  async #engine(handler: RequestListener, onUpgrade?: (request: IncomingMessage, socket: Socket, first: Buffer) => void): Promise<string> {
     const server = createServer((asked, response) => {
       if (asked.url?.endsWith("/_ping") === true || asked.url?.endsWith("/version") === true)
         response
           .setHeader("Api-Version", "1.41")
           .setHeader("Content-Type", "application/json")
           .end('{"ApiVersion":"1.41","MinAPIVersion":"1.12","Version":"20.10.5"}');
-      else answer(asked, response);
+      else handler(asked, response);
     });
     if (onUpgrade !== undefined) server.on("upgrade", (asked, socket, first) => onUpgrade(asked, socket as Socket, first));
     await new Promise<void>((listening) => server.listen(0, "127.0.0.1", listening));
@@ -114,21 +119,21 @@ export class Door implements AsyncDisposable {
     return `tcp://127.0.0.1:${(server.address() as AddressInfo).port}`;
   }
 
-  async ask(
+  async send(
     method: string,
     path: string,
     { body, headers = {} }: { readonly body?: string; readonly headers?: Record<string, string> } = {},
-  ): Promise<Answered> {
+  ): Promise<TestResponse> {
     const message = await new Promise<IncomingMessage>((resolve, reject) => {
       request({ socketPath: this.socketPath, method, path, headers, agent: false }, resolve).on("error", reject).end(body);
     });
     const chunks: Buffer[] = [];
     for await (const chunk of message) chunks.push(chunk as Buffer);
     const text = Buffer.concat(chunks).toString("utf8");
-    return { status: message.statusCode ?? 0, headers: message.headers, text, json: jsonIn(text) };
+    return { status: message.statusCode ?? 0, headers: message.headers, text, json: tryParseJson(text) };
   }
 
-  /** A connection on which the test speaks for itself. */
+  /** Opens a raw connection to the server. */
   raw(): Socket {
     const socket = connect({ path: this.socketPath, allowHalfOpen: true });
     this.#scope.defer(() => void socket.destroy());
@@ -140,7 +145,7 @@ export class Door implements AsyncDisposable {
   }
 }
 
-function jsonIn(text: string): unknown {
+function tryParseJson(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {

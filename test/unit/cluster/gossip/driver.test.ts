@@ -7,7 +7,7 @@ import { splitJoinAddress } from "../../../../src/cluster/gossip/join.ts";
 import { Keyring } from "../../../../src/cluster/gossip/keyring.ts";
 import { readSnapshot } from "../../../../src/cluster/gossip/snapshot.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
-import { removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 import { getMemberStatus, startTestMember } from "./support/pools.ts";
 
@@ -79,8 +79,8 @@ describe("user events", () => {
 
 describe("the gossip keyring", () => {
   it("persists changes and refuses to remove the primary key", async (t) => {
-    const directory = scratchFolder("keys");
-    t.after(() => removeFolder(directory));
+    const directory = createTempDirectory("keys");
+    t.after(() => removeDirectory(directory));
     await using own = await startTestMember({ name: "files", bind: "127.0.0.1:0" });
     const { files } = own.platform;
     const file = join(directory, "serf", "local.keyring");

@@ -7,7 +7,7 @@ import { encodeDatagram, encodeStream } from "../../../../src/cluster/gossip/wir
 import { encodeCompressed } from "../../../../src/cluster/gossip/wire/layers.ts";
 import { encodeMessage } from "../../../../src/cluster/gossip/wire/memberlist.ts";
 import { encodeSerf } from "../../../../src/cluster/gossip/wire/serf.ts";
-import { eachAtOnce } from "../../../../src/lib/util/at-once.ts";
+import { mapConcurrently } from "../../../../src/lib/util/map-concurrently.ts";
 import { freeLoopback } from "../../../support/addresses.ts";
 import { until } from "../../../support/until.ts";
 import { startTestMember, type TestGossipMember } from "./support/pools.ts";
@@ -166,7 +166,7 @@ describe("a gossip member under hostile input", () => {
     const joiners = await Promise.all(Array.from({ length: 60 }, (_, at) => startTestMember({ name: `j${at}`, bind: `${loop}.${at + 2}:8301` })));
     // All members share this process, so a join may time out on a slow machine. Retry as an agent
     // would.
-    await eachAtOnce(joiners, 10, (each) => until("it joins", async () => (await each.gossip.join([`${loop}.1`])).joined === 1, 120_000, 500));
+    await mapConcurrently(joiners, 10, (each) => until("it joins", async () => (await each.gossip.join([`${loop}.1`])).joined === 1, 120_000, 500));
     await until("we see them all", () => us.gossip.members().filter(({ status }) => status === "alive").length === 61, 120_000);
     await Promise.all(joiners.map((each) => each[Symbol.asyncDispose]()));
   });

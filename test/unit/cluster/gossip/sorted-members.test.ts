@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { SortedMembers } from "../../../../src/cluster/gossip/sorted-members.ts";
-import { numbers } from "../../../support/numbers.ts";
+import { createSeededRandom } from "../../../support/numbers.ts";
 
 describe("SortedMembers", () => {
   it("tracks added, changed and removed members, and reuses the list when nothing changes", () => {
-    const next = numbers(3);
+    const next = createSeededRandom(3);
     const members = new Map<string, { readonly name: string; readonly step: number }>();
     const sorted = new SortedMembers((member: { readonly name: string }) => ({ ...member }));
     for (let step = 0; step < 3_000; step++) {
@@ -13,12 +13,12 @@ describe("SortedMembers", () => {
       if (next(4) === 0) members.delete(name);
       else members.set(name, { name, step });
       if (next(2) === 0) continue;
-      const list = sorted.of([...members.values()]);
+      const list = sorted.update([...members.values()]);
       assert.deepEqual(
         list,
         [...members.keys()].sort().map((key) => members.get(key)),
       );
-      assert.equal(sorted.of([...members.values()]), list);
+      assert.equal(sorted.update([...members.values()]), list);
     }
   });
 });

@@ -4,15 +4,15 @@ import { CommitNoticeCoalescer } from "../../../../src/cluster/raft/commit-coale
 import type { RaftMessage } from "../../../../src/cluster/raft/core/index.ts";
 import { COMMIT_NOTICE_DELAY_MS } from "../../../../src/cluster/raft/limits.ts";
 import { asIndex, asNodeId, asTerm, type NodeId } from "../../../../src/lib/util/ids.ts";
-import { HandClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/hand-clock.ts";
 
 const B = asNodeId("b");
 const term = asTerm(1);
 const commit = (index: number): RaftMessage => ({ kind: "commit", term, commit: asIndex(index) });
 const append = (index: number): RaftMessage => ({ kind: "append", term, prevIndex: asIndex(index), prevTerm: term, commit: asIndex(index), entries: [] });
 
-function setUp(): { readonly clock: HandClock; readonly news: CommitNoticeCoalescer; readonly sent: [NodeId, RaftMessage][] } {
-  const clock = new HandClock();
+function setUp(): { readonly clock: ManualClock; readonly news: CommitNoticeCoalescer; readonly sent: [NodeId, RaftMessage][] } {
+  const clock = new ManualClock();
   const sent: [NodeId, RaftMessage][] = [];
   return { clock, sent, news: new CommitNoticeCoalescer(clock, (to, message) => sent.push([to, message])) };
 }
@@ -20,25 +20,25 @@ function setUp(): { readonly clock: HandClock; readonly news: CommitNoticeCoales
 describe("CommitNoticeCoalescer", () => {
   it("sends a commit notice immediately after an isolated write", () => {
     const { clock, news } = setUp();
-    clock.turn(100);
+    clock.advanceTo(100);
     assert.equal(news.shouldSendNow(B, append(1)), true);
     assert.equal(news.shouldSendNow(B, commit(2)), true);
   });
 
   it("drops a notice covered by the next append in a burst, and otherwise sends it after a delay", () => {
     const { clock, news, sent } = setUp();
-    clock.turn(100);
+    clock.advanceTo(100);
     news.shouldSendNow(B, append(1));
-    clock.turn(102);
+    clock.advanceTo(102);
     news.shouldSendNow(B, append(2));
     assert.equal(news.shouldSendNow(B, commit(3)), false);
-    clock.turn(104);
+    clock.advanceTo(104);
     assert.equal(news.shouldSendNow(B, append(3)), true);
-    clock.turn(105);
+    clock.advanceTo(105);
     assert.equal(news.shouldSendNow(B, commit(4)), false);
-    clock.turn(105 + COMMIT_NOTICE_DELAY_MS - 1);
+    clock.advanceTo(105 + COMMIT_NOTICE_DELAY_MS - 1);
     assert.deepEqual(sent, []);
-    clock.turn(105 + COMMIT_NOTICE_DELAY_MS);
+    clock.advanceTo(105 + COMMIT_NOTICE_DELAY_MS);
     assert.deepEqual(sent, [[B, commit(4)]]);
   });
 });

@@ -43,8 +43,8 @@ export class World {
     const disk = this.servers.get(name)?.disk ?? new FakeDisk();
     const machine = new ListMachine();
     const metrics = new RecordingMetrics();
-    const place: TestServer = { name, disk, machine, metrics, node: undefined, failures: [] };
-    this.servers.set(name, place);
+    const server: TestServer = { name, disk, machine, metrics, node: undefined, failures: [] };
+    this.servers.set(name, server);
     const node = await startRaft({
       id: asNodeId(name),
       storage: disk.open(),
@@ -55,23 +55,23 @@ export class World {
       log: SILENT,
       metrics,
       raftMultiplier: 1,
-      onDiskFailure: (error) => place.failures.push(error),
+      onDiskFailure: (error) => server.failures.push(error),
       ...overrides,
     });
-    place.node = node;
+    server.node = node;
     return node;
   }
 
   /** Simulates kill -9: the server stops sending and writing, and its connections close. */
   kill(name: string): void {
     this.#handlers.delete(name);
-    const place = this.at(name);
-    const disk = Object.assign(new FakeDisk(), { hardState: place.disk.hardState, entries: [...place.disk.entries], snapshots: [...place.disk.snapshots] });
-    place.disk.hold();
-    void place.node?.[Symbol.asyncDispose]();
-    place.disk.free();
+    const server = this.at(name);
+    const disk = Object.assign(new FakeDisk(), { hardState: server.disk.hardState, entries: [...server.disk.entries], snapshots: [...server.disk.snapshots] });
+    server.disk.hold();
+    void server.node?.[Symbol.asyncDispose]();
+    server.disk.free();
 
-    this.servers.set(name, { ...place, disk, node: undefined });
+    this.servers.set(name, { ...server, disk, node: undefined });
     for (const { unreachable } of this.#handlers.values()) unreachable(asNodeId(name));
   }
 
@@ -86,9 +86,9 @@ export class World {
   }
 
   at(name: string): TestServer {
-    const place = this.servers.get(name);
-    if (place === undefined) throw new Error(`No server ${name}`);
-    return place;
+    const server = this.servers.get(name);
+    if (server === undefined) throw new Error(`No server ${name}`);
+    return server;
   }
 
   node(name: string): RaftNode {
@@ -101,8 +101,8 @@ export class World {
   async leader(): Promise<string> {
     for (let ms = 0; ms < 10_000; ms += 10) {
       await this.clock.run(10);
-      const running = [...this.servers.values()].filter((place) => place.node !== undefined);
-      const views = new Set(running.map((place) => place.node?.status().leader?.id));
+      const running = [...this.servers.values()].filter((server) => server.node !== undefined);
+      const views = new Set(running.map((server) => server.node?.status().leader?.id));
       const [leader] = views;
       if (views.size === 1 && leader !== undefined && this.at(leader).node?.status().role === "leader") return leader;
     }
@@ -137,9 +137,9 @@ export class World {
   }
 
   async close(): Promise<void> {
-    for (const place of this.servers.values()) {
-      const closed = place.node?.[Symbol.asyncDispose]();
-      place.disk.free();
+    for (const server of this.servers.values()) {
+      const closed = server.node?.[Symbol.asyncDispose]();
+      server.disk.free();
       await closed;
     }
   }

@@ -2,38 +2,38 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { Deadlines } from "../../../../src/cluster/rpc/index.ts";
 import { Heap, type HeapItem } from "../../../../src/lib/util/heap.ts";
-import { HandClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/hand-clock.ts";
 
 describe("Deadlines", () => {
   it("fires each deadline once, in order and never early", () => {
-    const clock = new HandClock();
+    const clock = new ManualClock();
     const deadlines = new Deadlines(clock);
     const ran: string[] = [];
     for (const ms of [30, 10, 20, 10]) deadlines.add(ms, () => ran.push(`${ms}@${clock.now()}`));
 
-    clock.turn(15);
+    clock.advanceTo(15);
     assert.deepEqual(ran, ["10@10", "10@10"]);
-    clock.turn(100);
+    clock.advanceTo(100);
 
     assert.deepEqual(ran, ["10@10", "10@10", "20@20", "30@30"]);
     assert.equal(deadlines.size, 0);
   });
 
   it("skips cancelled deadlines, including those cancelled by another deadline", () => {
-    const clock = new HandClock();
+    const clock = new ManualClock();
     const deadlines = new Deadlines(clock);
     const ran: number[] = [];
     const later = deadlines.add(10, () => ran.push(2));
     deadlines.add(5, () => deadlines.cancel(later));
     deadlines.cancel(deadlines.add(3, () => ran.push(1)));
 
-    clock.turn(50);
+    clock.advanceTo(50);
 
     assert.deepEqual(ran, []);
   });
 
   it("uses one timer for 10,000 deadlines", () => {
-    const clock = new HandClock();
+    const clock = new ManualClock();
     const deadlines = new Deadlines(clock);
     for (let n = 0; n < 10_000; n++) deadlines.add(300_000 + n, () => undefined);
 

@@ -3,14 +3,14 @@ import { describe, it } from "node:test";
 import { encodeFrame, encodePart, FRAME, FrameReader } from "../../../../src/cluster/rpc/frames.ts";
 import { MAX_FRAME_BYTES } from "../../../../src/cluster/rpc/limits.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import { numbers } from "../../../support/numbers.ts";
+import { createSeededRandom } from "../../../support/numbers.ts";
 
 describe("FrameReader", () => {
   it("yields the same frames for any chunking of the input", () => {
     const frames = [encodeFrame(FRAME.ping, Buffer.alloc(0)), encodeFrame(FRAME.call, Buffer.from("abc")), encodeFrame(FRAME.reply, Buffer.alloc(60_000, 7))];
     const stream = Buffer.concat(frames);
     for (let seed = 1; seed <= 50; seed++) {
-      const next = numbers(seed);
+      const next = createSeededRandom(seed);
       const seen: [number, number][] = [];
       const reader = new FrameReader(MAX_FRAME_BYTES, (kind, body) => seen.push([kind, body.byteLength]));
       for (let at = 0; at < stream.byteLength; ) {
@@ -48,7 +48,7 @@ describe("FrameReader", () => {
 
   it("throws only `corrupt` or `too-large` on random input (1,000 seeds)", () => {
     for (let seed = 1; seed <= 1_000; seed++) {
-      const next = numbers(seed);
+      const next = createSeededRandom(seed);
       const reader = new FrameReader(MAX_FRAME_BYTES, () => undefined);
       try {
         for (let round = 0; round < 5; round++) {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { afterEach, beforeEach, describe, it } from "node:test";
 import { Rpc } from "../../../../src/cluster/rpc/index.ts";
-import { realPlatform } from "../../../../src/lib/platform/index.ts";
+import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
 import { createFakeBackend, startRpc, testNodeId } from "./helpers.ts";
@@ -18,7 +18,7 @@ describe("connections from outside the cluster", () => {
   afterEach(() => scope[Symbol.asyncDispose]());
 
   const startExternalPeer = async (datacenter: string, bind = ""): Promise<Rpc> => {
-    const platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
+    const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
     return scope.use(await Rpc.start({ platform, id: testNodeId(9), name: "guest", datacenter, bind, advertise: bind }));
   };
   const callLeader = (from: Rpc, datacenter = "dc1"): Promise<string> =>

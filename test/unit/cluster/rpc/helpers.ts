@@ -1,9 +1,9 @@
 import { Rpc } from "../../../../src/cluster/rpc/index.ts";
-import { realPlatform } from "../../../../src/lib/platform/index.ts";
+import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import type { Scope } from "../../../../src/lib/util/scope.ts";
-import type { Backend, MethodName, RequestOf, ResponseOf, Streams } from "../../../../src/model/index.ts";
+import type { Backend, MethodName, MethodRequest, MethodResponse, Streams } from "../../../../src/model/index.ts";
 
 export const READ = { datacenter: "", token: "", consistency: "default", maxStaleMs: undefined, minIndex: 0, maxWaitMs: 0, filter: "" } as const;
 export const WRITE = { datacenter: "", token: "" } as const;
@@ -14,11 +14,11 @@ export function testNodeId(number: number): ReturnType<typeof asNodeId> {
 
 /** Starts an `Rpc` on a free loopback port. It is closed with the scope. */
 export async function startRpc(scope: Scope, number: number, bind = "127.0.0.1:0"): Promise<Rpc> {
-  const platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
+  const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
   return scope.use(await Rpc.start({ platform, id: testNodeId(number), name: `s${number}`, datacenter: "dc1", bind, advertise: bind }));
 }
 
-type Handlers = { readonly [M in MethodName]?: (request: RequestOf<M>, onCancel: ((cancel: () => void) => void) | undefined) => Promise<ResponseOf<M>> };
+type Handlers = { readonly [M in MethodName]?: (request: MethodRequest<M>, onCancel: ((cancel: () => void) => void) | undefined) => Promise<MethodResponse<M>> };
 
 /** Creates a backend that implements only the specified handlers. */
 export function createFakeBackend(handlers: Handlers, streams: Partial<Pick<Backend, "saveSnapshot" | "restoreSnapshot">> = {}): Backend {

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { connect, type Socket } from "node:net";
 import { describe, it } from "node:test";
 import { Rpc } from "../../../../src/cluster/rpc/index.ts";
-import { realPlatform } from "../../../../src/lib/platform/index.ts";
+import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { testNodeId } from "./helpers.ts";
 
@@ -12,7 +12,7 @@ interface Limits {
 }
 
 function start(scope: Scope, limits: Limits, write: (line: string) => void = () => undefined): Promise<Rpc> {
-  const platform = realPlatform(scope, { log: { level: "warn", write } });
+  const platform = createRealPlatform(scope, { log: { level: "warn", write } });
   return Rpc.start({ platform, id: testNodeId(1), name: "s1", datacenter: "dc1", bind: "127.0.0.1:0", advertise: "127.0.0.1:0", ...limits }).then((rpc) =>
     scope.use(rpc),
   );

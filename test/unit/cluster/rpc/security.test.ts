@@ -3,7 +3,7 @@ import { connect } from "node:net";
 import { after, describe, it } from "node:test";
 import { Rpc, type RpcSecurity } from "../../../../src/cluster/rpc/index.ts";
 import { createAgentAuthority, issueAgentCertificate } from "../../../../src/lib/pki/index.ts";
-import { parseAddress, realPlatform, TlsContext } from "../../../../src/lib/platform/index.ts";
+import { parseAddress, createRealPlatform, TlsContext } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
 import { createFakeBackend, READ, testNodeId } from "./helpers.ts";
@@ -78,7 +78,7 @@ describe("Rpc over TLS", () => {
   const scope = new Scope();
   after(() => scope[Symbol.asyncDispose]());
   const lines: string[] = [];
-  const platform = realPlatform(scope, { log: { level: "warn", write: (line) => lines.push(line) } });
+  const platform = createRealPlatform(scope, { log: { level: "warn", write: (line) => lines.push(line) } });
   let count = 0;
 
   async function start(security: RpcSecurity | undefined, bind = "127.0.0.1:0"): Promise<Rpc> {

@@ -5,12 +5,12 @@
  */
 import { writeSync } from "node:fs";
 import { DataEncryption, openDataDirectory, openLevel } from "../../../../src/cluster/storage/index.ts";
-import { realPlatform } from "../../../../src/lib/platform/index.ts";
+import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { batch, commands, hardState } from "./fixture.ts";
 
 const [folder = "", term = "1", ...keyFiles] = process.argv.slice(2);
-const real = realPlatform(new Scope(), { log: { level: "warn", write: (text) => void writeSync(2, text) } });
+const real = createRealPlatform(new Scope(), { log: { level: "warn", write: (text) => void writeSync(2, text) } });
 const [keyFile] = keyFiles;
 const encryption = keyFile === undefined ? undefined : await DataEncryption.open({ platform: real, folder, keyFile });
 const platform = { ...real, files: encryption?.files ?? real.files };

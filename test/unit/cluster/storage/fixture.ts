@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Entry, LogWrite, RaftStorage, SnapshotMeta, StoredRaft } from "../../../../src/cluster/raft/index.ts";
 import { openLevel } from "../../../../src/cluster/storage/index.ts";
-import { type RealPlatform, realPlatform } from "../../../../src/lib/platform/index.ts";
+import { type RealPlatform, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { asIndex, asNodeId, asTerm } from "../../../../src/lib/util/ids.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 
@@ -17,7 +17,7 @@ export class StorageFixture implements AsyncDisposable {
 
   private constructor(folder: string) {
     this.folder = folder;
-    this.platform = realPlatform(this.#scope, { log: { level: "debug", write: (text) => void this.lines.push(text) } });
+    this.platform = createRealPlatform(this.#scope, { log: { level: "debug", write: (text) => void this.lines.push(text) } });
   }
 
   static async create(): Promise<StorageFixture> {

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { loadConfig, type NetInterface } from "../../../../src/daemon/config/index.ts";
-import { filesOf, ONE_INTERFACE } from "./support.ts";
+import { createMemoryFiles, ONE_INTERFACE } from "./support.ts";
 
 function device(name: string, address: string): NetInterface {
   return { name, address, family: 4, prefixLength: 16, loopback: false, defaultRoute: false };
@@ -9,7 +9,7 @@ function device(name: string, address: string): NetInterface {
 
 async function detect(interfaces: readonly NetInterface[], last?: string): Promise<string> {
   const host = { hostName: () => "host1", interfaces: () => interfaces, lastAddress: (dataDir: string) => (dataDir === "/d" ? last : undefined) };
-  return (await loadConfig({ flags: new Map([["data-dir", "/d"]]), files: filesOf({}), host })).advertiseAddr;
+  return (await loadConfig({ flags: new Map([["data-dir", "/d"]]), files: createMemoryFiles({}), host })).advertiseAddr;
 }
 
 describe("detection of the advertise address", () => {

@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { restartNeeded } from "../../../../src/daemon/config/index.ts";
+import { getKeysRequiringRestart } from "../../../../src/daemon/config/index.ts";
 
-describe("restartNeeded", () => {
+describe("getKeysRequiringRestart", () => {
   const cases: readonly (readonly [before: object, after: object, keys: readonly string[]])[] = [
     [{}, {}, []],
     [{ node_name: "a" }, { node_name: "b" }, ["node_name"]],
@@ -16,6 +16,6 @@ describe("restartNeeded", () => {
     [{ telemetry: { prefix_filter: [] } }, { telemetry: { prefix_filter: ["-a"], statsd_address: "x:1" } }, ["telemetry.statsd_address"]],
   ];
   for (const [before, after, keys] of cases)
-    it(`names ${JSON.stringify(keys)} from ${JSON.stringify(before)} to ${JSON.stringify(after)}`, () =>
-      assert.deepEqual(restartNeeded(before as never, after as never), keys));
+    it(`returns ${JSON.stringify(keys)} for a change from ${JSON.stringify(before)} to ${JSON.stringify(after)}`, () =>
+      assert.deepEqual(getKeysRequiringRestart(before as never, after as never), keys));
 });

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { debugConfig } from "../../../../src/daemon/config/index.ts";
-import { load, server } from "./support.ts";
+import { load, loadServerConfig } from "./support.ts";
 
-/** What `agent/self` of Consul 1.8.7 has below `DebugConfig`. */
+/** The fields of `DebugConfig` in Consul 1.8.7's `agent/self` response. */
 const NAMES = `ACLAgentMasterToken ACLAgentToken ACLDatacenter ACLDefaultPolicy ACLDisabledTTL ACLDownPolicy ACLEnableKeyListPolicy ACLEnableTokenPersistence
   ACLMasterToken ACLPolicyTTL ACLReplicationToken ACLRoleTTL ACLToken ACLTokenReplication ACLTokenTTL ACLsEnabled AEInterval AdvertiseAddrLAN
   AdvertiseAddrWAN AllowWriteHTTPFrom AutoConfig AutoEncryptAllowTLS AutoEncryptDNSSAN AutoEncryptIPSAN AutoEncryptTLS AutopilotCleanupDeadServers
@@ -33,13 +33,13 @@ const NAMES = `ACLAgentMasterToken ACLAgentToken ACLDatacenter ACLDefaultPolicy 
 const KNOWN = { nodeId: "805c7a9f-871e-9d66-b11f-03ac37f392b3", version: "1.8.7" };
 
 describe("debugConfig", () => {
-  it("has every field that Consul 1.8.7 shows, and no other", async () => {
+  it("has exactly the fields that Consul 1.8.7 reports", async () => {
     assert.deepEqual(Object.keys(debugConfig(await load({ flags: { dev: true } }), KNOWN)).sort(), NAMES);
   });
 
-  it("shows what was settled, in Consul's forms", async () => {
+  it("reports resolved values in Consul's formats", async () => {
     const shown = debugConfig(
-      await server({
+      await loadServerConfig({
         client_addr: "127.0.0.1 ::1",
         dns_config: { node_ttl: "90s", service_ttl: { web: "1500ms" } },
         limits: { rpc_rate: 2.5 },
@@ -57,10 +57,10 @@ describe("debugConfig", () => {
     assert.deepEqual([AllowedPrefixes, BlockedPrefixes, CirconusCheckID], [["a"], ["b"], "7"]);
   });
 
-  it("tells no secret, wherever it stands", async () => {
+  it("redacts secrets at any depth", async () => {
     const secret = "pUqJrVyVRj5jsiYEkM/tFQ==";
     const shown = debugConfig(
-      await server({
+      await loadServerConfig({
         encrypt: secret,
         key_file: `/${secret}`,
         acl: { tokens: { agent: secret, master: secret } },

@@ -1,12 +1,12 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { load, server } from "./support.ts";
+import { load, loadServerConfig } from "./support.ts";
 
 const BASE = { "a.json": '{"data_dir": "/d", "server": true}' };
 
 describe("loadConfig", () => {
-  it("starts from Consul's defaults (asked of 1.8.7)", async () => {
-    const config = await server({});
+  it("uses the defaults of Consul 1.8.7", async () => {
+    const config = await loadServerConfig({});
     assert.equal(config.nodeName, "host1");
     assert.equal(config.datacenter, "dc1");
     assert.equal(config.bindAddr, "0.0.0.0");
@@ -26,7 +26,7 @@ describe("loadConfig", () => {
     assert.deepEqual(config.warnings, []);
   });
 
-  it("makes -dev a server on loopback that keeps nothing and elects fast", async () => {
+  it("configures -dev as an in-memory server on loopback with fast elections", async () => {
     const config = await load({ flags: { dev: true } });
     assert.equal(config.server, true);
     assert.equal(config.dataDir, "");
@@ -36,7 +36,7 @@ describe("loadConfig", () => {
     assert.equal(config.ui.enabled, true);
   });
 
-  it("lets later files win over earlier ones, and flags over files", async () => {
+  it("gives later files precedence over earlier ones, and flags over files", async () => {
     const files = { ...BASE, "b.json": '{"datacenter": "two", "node_name": "b"}', "c.hcl": 'node_name = "c"\nports { http = 9000 }' };
     const config = await load({ flags: { "config-file": ["a.json", "b.json", "c.hcl"], datacenter: "three" }, files });
     assert.equal(config.datacenter, "three");
@@ -45,7 +45,7 @@ describe("loadConfig", () => {
     assert.equal(config.ports.server, 8300);
   });
 
-  it("lets -dev give way to files and flags", async () => {
+  it("lets files and flags override -dev defaults", async () => {
     const files = { "a.json": '{"log_level": "warn", "performance": {"raft_multiplier": 3}}' };
     const config = await load({ flags: { dev: true, "config-file": ["a.json"], bind: "127.0.0.9" }, files });
     assert.equal(config.log.level, "warn");
@@ -53,12 +53,12 @@ describe("loadConfig", () => {
     assert.equal(config.rpcBind, "127.0.0.9:8300");
   });
 
-  it("reads a folder's .json and .hcl files by name and passes over others", async () => {
+  it("loads a directory's .json and .hcl files in name order and skips other files", async () => {
     const files = { "conf/b.json": '{"node_name": "b"}', "conf/a.hcl": 'node_name = "a"\ndata_dir = "/d"\nserver = true', "conf/z.txt": "nonsense" };
     assert.equal((await load({ flags: { "config-file": ["conf"] }, files })).nodeName, "b");
   });
 
-  it("puts lists of flags before those of files and -hcl last, merges maps key by key (as 1.8.7 does)", async () => {
+  it("orders list items as flags, files, then -hcl, and merges maps by key, like Consul 1.8.7", async () => {
     const files = {
       ...BASE,
       "b.json": '{"retry_join": ["f1"], "node_meta": {"a": "1", "b": "1"}}',
@@ -70,43 +70,43 @@ describe("loadConfig", () => {
     assert.deepEqual(config.nodeMeta, { a: "1", b: "3" });
   });
 
-  it("takes and merges keys of the users' own that an object has a meaning for", async () => {
+  it("merges user-defined keys such as __proto__ and constructor", async () => {
     const files = { ...BASE, "b.json": '{"node_meta": {"__proto__": "1", "constructor": "1"}}', "c.hcl": 'node_meta { "__proto__" = "2" }' };
     const config = await load({ flags: { "config-file": ["a.json", "b.json", "c.hcl"] }, files });
     assert.deepEqual(config.nodeMeta, { ["__proto__"]: "2", constructor: "1" });
   });
 
-  it("takes a file of any name when the format is said, and says that it skips it when not", async () => {
+  it("loads a file with any extension if the format is set, and otherwise warns and skips it", async () => {
     const files = { ...BASE, conf: 'node_name = "x"' };
     assert.equal((await load({ flags: { "config-file": ["conf"], "config-format": "hcl", dev: true }, files })).nodeName, "x");
     const config = await load({ flags: { "config-file": ["a.json", "conf"] }, files });
     assert.deepEqual(config.warnings, ["skipping file conf, extension must be .hcl or .json, or config format must be set"]);
   });
 
-  it("is frozen all the way down", async () => {
-    const config = await server({ http_config: { response_headers: { A: "b" } } });
+  it("returns a deeply frozen configuration", async () => {
+    const config = await loadServerConfig({ http_config: { response_headers: { A: "b" } } });
     assert.ok(Object.isFrozen(config.http.responseHeaders));
     assert.ok(Object.isFrozen(config.merged));
   });
 
   it("rejects response headers that would make every response invalid", async () => {
     for (const name of ["X Site", "X-Łódź", "X-Site:", "content-length", "Transfer-Encoding"]) {
-      await assert.rejects(server({ http_config: { response_headers: { [name]: "1" } } }), /http_config\.response_headers: /, name);
+      await assert.rejects(loadServerConfig({ http_config: { response_headers: { [name]: "1" } } }), /http_config\.response_headers: /, name);
     }
   });
 
-  it("turns ports off at -1 and 0", async () => {
-    assert.deepEqual((await server({ ports: { http: -1 } })).http.listen, []);
-    assert.deepEqual((await server({ ports: { http: 0 } })).http.listen, []);
+  it("disables ports that are set to -1 or 0", async () => {
+    assert.deepEqual((await loadServerConfig({ ports: { http: -1 } })).http.listen, []);
+    assert.deepEqual((await loadServerConfig({ ports: { http: 0 } })).http.listen, []);
   });
 
   it("listens on every client address and on unix sockets", async () => {
-    assert.deepEqual((await server({ client_addr: "127.0.0.1 ::1" })).http.listen, ["127.0.0.1:8500", "[::1]:8500"]);
-    assert.deepEqual((await server({ addresses: { http: "unix:///run/k.sock 127.0.0.5" } })).http.listen, ["unix:///run/k.sock", "127.0.0.5:8500"]);
+    assert.deepEqual((await loadServerConfig({ client_addr: "127.0.0.1 ::1" })).http.listen, ["127.0.0.1:8500", "[::1]:8500"]);
+    assert.deepEqual((await loadServerConfig({ addresses: { http: "unix:///run/k.sock 127.0.0.5" } })).http.listen, ["unix:///run/k.sock", "127.0.0.5:8500"]);
   });
 
   it("keeps service and check definitions for the catalog", async () => {
-    const config = await server({ service: { name: "a" }, services: [{ name: "b" }], check: { name: "c", ttl: "1s" } });
+    const config = await loadServerConfig({ service: { name: "a" }, services: [{ name: "b" }], check: { name: "c", ttl: "1s" } });
     assert.deepEqual(
       config.services.map((one) => one["name"]),
       ["b", "a"],
@@ -117,19 +117,19 @@ describe("loadConfig", () => {
     );
   });
 
-  it("takes keys in any case", async () => {
-    assert.equal((await server({ Node_Name: "x" })).nodeName, "x");
+  it("matches keys case-insensitively", async () => {
+    assert.equal((await loadServerConfig({ Node_Name: "x" })).nodeName, "x");
   });
 
-  it("means bootstrap by bootstrap_expect 1", async () => {
-    const config = await server({ bootstrap_expect: 1 });
+  it("treats bootstrap_expect = 1 as bootstrap", async () => {
+    const config = await loadServerConfig({ bootstrap_expect: 1 });
     assert.equal(config.bootstrap, true);
     assert.equal(config.bootstrapExpect, 0);
   });
 
-  it("fills in templates wherever an address may stand", async () => {
+  it("expands templates in all address settings", async () => {
     const private4 = '{{ GetPrivateInterfaces | include "type" "IPv4" | attr "address" }}';
-    const config = await server({
+    const config = await loadServerConfig({
       bind_addr: '{{ GetInterfaceIP "eth0" }}',
       client_addr: `127.0.0.1 ${private4}`,
       advertise_addr_wan: "{{ GetPrivateIP }}",
@@ -147,11 +147,11 @@ describe("loadConfig", () => {
     assert.equal(config.gossip.lan?.bind, "10.1.2.3:8301");
     assert.deepEqual(config.join.retryJoin, ["10.1.2.9", "provider=x key=y"]);
     assert.deepEqual(config.merged["recursors"], ["10.1.2.3"]);
-    await assert.rejects(server({ retry_join: ["{{ nope }}"] }), { message: /^retry_join: .*function "nope" not defined$/ });
+    await assert.rejects(loadServerConfig({ retry_join: ["{{ nope }}"] }), { message: /^retry_join: .*function "nope" not defined$/ });
   });
 
-  it("settles HTTPS", async () => {
-    const config = await server({
+  it("resolves the HTTPS settings", async () => {
+    const config = await loadServerConfig({
       ports: { https: 8501 },
       addresses: { https: "127.0.0.2" },
       cert_file: "c",
@@ -181,7 +181,7 @@ describe("loadConfig", () => {
       serverName: "",
     });
     assert.deepEqual(config.warnings, []);
-    await assert.rejects(server({ tls_min_version: "tls9" }), {
+    await assert.rejects(loadServerConfig({ tls_min_version: "tls9" }), {
       message: /TLSMinVersion: value tls9 not supported, please specify one of \[tls10, tls11, tls12, tls13\]/,
     });
   });

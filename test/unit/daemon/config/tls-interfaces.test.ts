@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import type { InterfaceTls, RuntimeConfig } from "../../../../src/daemon/config/index.ts";
 import { SETTINGS } from "../../../../src/daemon/config/table/index.ts";
-import { server } from "./support.ts";
+import { loadServerConfig } from "./support.ts";
 
 const DEFAULTS = {
   ca_file: "default-ca",
@@ -33,21 +33,21 @@ describe("tls.<interface>", () => {
     it(`${key} changes no other interface`, async () => {
       const [, section = "", name = ""] = key.split(".");
       const [value, fields] = OVERRIDES[name] ?? assert.fail(`add ${name} to OVERRIDES`);
-      const { tls: base } = await server({ tls: { defaults: DEFAULTS } });
-      const { tls } = await server({ tls: { defaults: DEFAULTS, [section]: { [name]: value } } });
+      const { tls: base } = await loadServerConfig({ tls: { defaults: DEFAULTS } });
+      const { tls } = await loadServerConfig({ tls: { defaults: DEFAULTS, [section]: { [name]: value } } });
       const changed = section === "https" ? { ...base, https: { ...base.https, ...fields } } : { ...base, ...fields };
       assert.deepEqual(tls, effect === "none" ? base : changed);
     });
   }
 
   it("enables nothing between agents when only https is configured", async () => {
-    const { tls } = await server({ tls: { https: DEFAULTS } });
-    const { tls: unset } = await server({});
+    const { tls } = await loadServerConfig({ tls: { https: DEFAULTS } });
+    const { tls: unset } = await loadServerConfig({});
     assert.deepEqual({ ...tls, https: unset.https }, unset);
   });
 
   it("inherits tls.defaults and the top-level keys alike", async () => {
-    const { tls } = await server({ tls: { defaults: DEFAULTS } });
+    const { tls } = await loadServerConfig({ tls: { defaults: DEFAULTS } });
     const expected: InterfaceTls = {
       caFile: "default-ca",
       caPath: "",
@@ -59,17 +59,17 @@ describe("tls.<interface>", () => {
     };
     assert.deepEqual(tls.https, expected);
     assert.deepEqual(tls, { ...tls, ...expected });
-    assert.deepEqual((await server(DEFAULTS)).tls, tls);
+    assert.deepEqual((await loadServerConfig(DEFAULTS)).tls, tls);
   });
 
   it("overrides the top-level verify_incoming, which verify_incoming_https cannot", async () => {
-    assert.equal((await server({ verify_incoming: true, verify_incoming_https: false })).tls.https.verifyIncoming, true);
-    assert.equal((await server({ verify_incoming: true, tls: { https: { verify_incoming: false } } })).tls.https.verifyIncoming, false);
+    assert.equal((await loadServerConfig({ verify_incoming: true, verify_incoming_https: false })).tls.https.verifyIncoming, true);
+    assert.equal((await loadServerConfig({ verify_incoming: true, tls: { https: { verify_incoming: false } } })).tls.https.verifyIncoming, false);
   });
 
   it("names the full key of an invalid setting", async () => {
-    await assert.rejects(server({ tls: { https: { tls_min_version: "ssl3" } } }), /tls\.https\.tls_min_version: value ssl3/);
-    await assert.rejects(server({ tls: { internal_rpc: { tls_cipher_suites: "x" } } }), /tls\.internal_rpc\.tls_cipher_suites: invalid/);
-    await assert.rejects(server({ tls: { https: { verify_server_hostname: true } } }), /invalid config key tls\.https\.verify_server_hostname/);
+    await assert.rejects(loadServerConfig({ tls: { https: { tls_min_version: "ssl3" } } }), /tls\.https\.tls_min_version: value ssl3/);
+    await assert.rejects(loadServerConfig({ tls: { internal_rpc: { tls_cipher_suites: "x" } } }), /tls\.internal_rpc\.tls_cipher_suites: invalid/);
+    await assert.rejects(loadServerConfig({ tls: { https: { verify_server_hostname: true } } }), /invalid config key tls\.https\.verify_server_hostname/);
   });
 });

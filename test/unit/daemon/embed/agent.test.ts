@@ -4,8 +4,8 @@ import { describe, it } from "node:test";
 import { Client, KvorumError, loadConfig, startAgent } from "../../../../src/index.ts";
 import { until } from "../../../support/until.ts";
 
-describe("an agent inside a program", () => {
-  it("needs no settings, runs beside others of its kind, and frees its ports", async () => {
+describe("embedded agent", () => {
+  it("starts without settings, runs alongside other agents and releases its ports", async () => {
     let port = 0;
     {
       await using one = await startAgent();
@@ -23,7 +23,7 @@ describe("an agent inside a program", () => {
     });
   });
 
-  it("prints nothing, and hands its log over line by line", async () => {
+  it("passes each log line to the callback instead of printing it", async () => {
     const lines: string[] = [];
     const config = await loadConfig({ dev: true, settings: { log_level: "info", node_name: "teller" } });
     await using agent = await startAgent({ config, log: (line) => lines.push(line) });
@@ -31,7 +31,7 @@ describe("an agent inside a program", () => {
     assert(lines.length > 0 && lines.every((line) => /^\S+ \[\w+\] +\S/.test(line) && !line.endsWith("\n")), lines.join("|"));
   });
 
-  it("joins another one by its gossip address", async () => {
+  it("joins another agent by its gossip address", async () => {
     await using server = await startAgent();
     const config = await loadConfig({ dev: true, settings: { server: false, node_name: "joiner", start_join: [server.gossipAddress] } });
     await using agent = await startAgent({ config });
@@ -39,7 +39,7 @@ describe("an agent inside a program", () => {
     assert.equal((await server.client().kv.get("from")).value?.value.toString(), "the client agent");
   });
 
-  it("runs services, as an agent of the command line does", async () => {
+  it("runs orchestrated services like a standalone agent", async () => {
     await using agent = await startAgent();
     const body = JSON.stringify({ Name: "idle", TaskTemplate: { ContainerSpec: { Image: "process", Args: ["sleep", "1000"] } } });
     await until("the service is created", () =>
@@ -48,14 +48,14 @@ describe("an agent inside a program", () => {
     await until("its task runs", async () => /"State": ?"running"/.test(await (await fetch(`http://${agent.httpAddress}/v1/engine/tasks`)).text()));
   });
 
-  it("tells when it has stopped", async () => {
+  it("resolves the stopped promise after leaving", async () => {
     const agent = await startAgent({ config: await loadConfig({ dev: true, settings: { performance: { leave_drain_time: "10ms" } } }) });
     await agent.client().ask("PUT", "/v1/agent/leave");
     await agent.stopped;
     await agent[Symbol.asyncDispose]();
   });
 
-  it("takes no address that is in use, and leaves nothing running then", async () => {
+  it("fails to start if an address is in use", async () => {
     await using agent = await startAgent();
     const port = Number(agent.httpAddress.split(":").at(-1));
     const config = await loadConfig({ dev: true, settings: { ports: { http: port } } });
@@ -64,24 +64,24 @@ describe("an agent inside a program", () => {
 });
 
 describe("loadConfig", () => {
-  it("names the setting that is at fault", async () => {
+  it("names the invalid setting or file", async () => {
     await assert.rejects(loadConfig({ settings: { no_such_key: 1 } }), /<settings>.*no_such_key/s);
     await assert.rejects(loadConfig({ files: ["/no/such/file.json"] }), /\/no\/such\/file\.json/);
   });
 
-  it("tells what was read", async () => {
+  it("returns the loaded settings", async () => {
     const { nodeName, datacenter, server, dataDir } = await loadConfig({ dev: true, settings: { node_name: "one", datacenter: "north" } });
     assert.deepEqual({ nodeName, datacenter, server, dataDir }, { nodeName: "one", datacenter: "north", server: true, dataDir: "" });
   });
 
-  it("is the only source of configurations", async () => {
-    const made = { nodeName: "", datacenter: "", server: true, dataDir: "", warnings: [] };
-    await assert.rejects(startAgent({ config: made }), /must come from loadConfig/);
+  it("is required to create a configuration for startAgent", async () => {
+    const handBuilt = { nodeName: "", datacenter: "", server: true, dataDir: "", warnings: [] };
+    await assert.rejects(startAgent({ config: handBuilt }), /must come from loadConfig/);
   });
 });
 
 describe("Client", () => {
-  it("gives a key's value, and again after each change", async () => {
+  it("yields a key's current value and each change", async () => {
     await using agent = await startAgent();
     const client = agent.client();
     const seen: (string | undefined)[] = [];
@@ -94,18 +94,18 @@ describe("Client", () => {
     assert.deepEqual(seen, [undefined, "10", undefined]);
   });
 
-  it("ends a watch by its signal, and one of an agent that never answered by an error", async () => {
+  it("ends a watch on abort, and rejects if the agent is unreachable from the start", async () => {
     await using agent = await startAgent();
     const stop = new AbortController();
     for await (const nodes of agent.client().watch({ type: "nodes" }, stop)) {
       assert(Array.isArray(nodes));
       setImmediate(() => stop.abort());
     }
-    using stranger = new Client({ address: "127.0.0.1:1" });
-    await assert.rejects(stranger.watchKey("any").next(), /connection refused/);
+    using unreachableClient = new Client({ address: "127.0.0.1:1" });
+    await assert.rejects(unreachableClient.watchKey("any").next(), /connection refused/);
   });
 
-  it("hands a lock from one holder to the next, with its value", async () => {
+  it("passes a lock to the next waiter and stores the holder's value", async () => {
     await using agent = await startAgent();
     const client = agent.client();
     const first = await client.lock("leader", { value: "first" });
@@ -118,7 +118,7 @@ describe("Client", () => {
     assert.equal((await client.kv.get(held.key)).value?.value.toString(), "second");
   });
 
-  it("tells the holder of a lock that it was lost", async () => {
+  it("notifies the holder when a lock is lost", async () => {
     await using agent = await startAgent();
     const client = agent.client();
     await using lock = await client.lock("jobs");
@@ -128,7 +128,7 @@ describe("Client", () => {
     await lost;
   });
 
-  it("gives as many seats of a semaphore as there are", async () => {
+  it("limits a semaphore to the configured number of holders", async () => {
     await using agent = await startAgent();
     const client = agent.client();
     await using one = await client.lock("seats", { limit: 2 });

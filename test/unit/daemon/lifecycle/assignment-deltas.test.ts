@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { AssignmentWatcher } from "../../../../src/daemon/lifecycle/assignment-watcher.ts";
-import type { Assignments, Backend, RequestOf, SwarmChange } from "../../../../src/model/index.ts";
+import type { Assignments, Backend, MethodRequest, SwarmChange } from "../../../../src/model/index.ts";
 import { MAX_ASSIGNMENT_HISTORY } from "../../../../src/server/state/limits.ts";
-import { HandClock } from "../../../support/hand-clock.ts";
-import { numbers } from "../../../support/numbers.ts";
+import { ManualClock } from "../../../support/hand-clock.ts";
+import { createSeededRandom } from "../../../support/numbers.ts";
 import { Fixture, PLACED, secret, task } from "../../server/state/swarm-fixture.ts";
 
 const node = (id: string): SwarmChange => ({ table: "nodes", seen: undefined, put: { id, spec: { Role: "worker" }, status: {} } as never });
@@ -16,13 +16,13 @@ function createFixture({ takesDeltas = true } = {}) {
   const fixture = new Fixture();
   fixture.write([node("n1"), node("n2"), secret("s0", "s0"), secret("s1", "s1"), secret("s2", "s2")]);
   const sent: Assignments[] = [];
-  const call = (_method: string, { changesOnly, held, options }: RequestOf<"Swarm.Assignments">) => {
+  const call = (_method: string, { changesOnly, held, options }: MethodRequest<"Swarm.Assignments">) => {
     const { value, index } = fixture.store.swarm.assignments("n1", undefined, changesOnly ? options.minIndex : 0, takesDeltas ? held : undefined);
     sent.push(value);
     return { value, meta: { index } };
   };
   const { signal } = new AbortController();
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const work = new AssignmentWatcher({ backend: { call } as unknown as Backend, clock, nodeId: "n1", signal });
   let index = 0;
   const read = async (): Promise<Assignments> => {
@@ -41,7 +41,7 @@ describe("assignment deltas", () => {
   for (const takesDeltas of [true, false]) {
     it(`matches the store after random changes, from a server ${takesDeltas ? "with" : "without"} deltas`, async () => {
       const { fixture, sent, read } = createFixture({ takesDeltas });
-      const next = numbers(7);
+      const next = createSeededRandom(7);
       for (let step = 0; step < 1_500; step++) {
         const number = next(6);
         const id = `t${number}`;
@@ -85,7 +85,7 @@ describe("assignment deltas", () => {
     fixture.write([task("c", { nodeId: "n1" })]);
     const later = read();
     assert.equal(sent.length, 2);
-    clock.turn(4);
+    clock.advanceTo(4);
     assert.equal((await later).delta?.pauseMs, 0);
   });
 });

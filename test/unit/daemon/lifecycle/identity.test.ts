@@ -4,7 +4,7 @@ import { Rpc } from "../../../../src/cluster/rpc/index.ts";
 import { issueIdentity } from "../../../../src/daemon/lifecycle/identity.ts";
 import { type AgentIdentity, AgentSecurity } from "../../../../src/daemon/roles/agent-security.ts";
 import { createCa, crossSign } from "../../../../src/lib/pki/index.ts";
-import { realPlatform } from "../../../../src/lib/platform/index.ts";
+import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { testNodeId } from "../../cluster/rpc/helpers.ts";
 import { createServerConfig } from "../../server/cluster.ts";
@@ -17,7 +17,7 @@ const about = { agentId: "a", role: "manager", clusterId: "c", datacenter: "dc1"
 describe("swarm certificates", () => {
   const scope = new Scope();
   after(() => scope[Symbol.asyncDispose]());
-  const platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
+  const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
   let count = 0;
 
   async function start(identity: AgentIdentity, bind = "127.0.0.1:0"): Promise<Rpc> {

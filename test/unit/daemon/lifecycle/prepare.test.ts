@@ -7,18 +7,18 @@ import { getCertificateDigest, parseJoinToken } from "../../../../src/lib/pki/in
 import { realClock } from "../../../../src/lib/platform/clock.ts";
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
 import { SystemRandom } from "../../../../src/lib/platform/random.ts";
-import { removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
 import { createServerConfig } from "../../server/cluster.ts";
 
 describe("prepareCluster", () => {
-  const folder = scratchFolder("prepare");
-  after(() => removeFolder(folder));
+  const folder = createTempDirectory("prepare");
+  after(() => removeDirectory(folder));
   const dataDir = join(folder, "data");
   const files = new RealFiles();
 
   it("writes a bootstrap membership that matches the join tokens, and rejects a second run", async () => {
     const platform = { clock: realClock, random: new SystemRandom(), files };
-    const asked = {
+    const request = {
       config: { ...createServerConfig(1), dataDir },
       platform,
       interfaces: [],
@@ -26,7 +26,7 @@ describe("prepareCluster", () => {
       advertise: "10.0.0.1",
       accessToken: "5f0d1c2e-9a3b-4c7d-8e1f-00c0ffee0001",
     };
-    const { joinTokens, address } = await prepareCluster(asked);
+    const { joinTokens, address } = await prepareCluster(request);
 
     const membership = await new MembershipFile(files, dataDir).read();
     const { authority, joinSecrets } = membership?.founding ?? {};
@@ -34,7 +34,7 @@ describe("prepareCluster", () => {
     assert.deepEqual(parseJoinToken(joinTokens.worker), { digest, secret: joinSecrets?.worker });
     assert.deepEqual(parseJoinToken(joinTokens.manager), { digest, secret: joinSecrets?.manager });
     assert.equal(address, "10.0.0.1:0");
-    await assert.rejects(prepareCluster(asked), { code: "config", message: /belongs to a cluster already/ });
-    await assert.rejects(prepareCluster({ ...asked, advertise: "no-such-interface" }), { code: "config", message: /advertise/ });
+    await assert.rejects(prepareCluster(request), { code: "config", message: /belongs to a cluster already/ });
+    await assert.rejects(prepareCluster({ ...request, advertise: "no-such-interface" }), { code: "config", message: /advertise/ });
   });
 });

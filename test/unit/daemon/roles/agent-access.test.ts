@@ -4,12 +4,12 @@ import { AgentAccess, type AgentAccessOptions } from "../../../../src/daemon/rol
 import { AgentTokenStore } from "../../../../src/daemon/roles/access/tokens.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import type { Backend } from "../../../../src/model/index.ts";
-import { HandClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/hand-clock.ts";
 import { createServerConfig } from "../../server/cluster.ts";
 
 /** Creates a client agent's ACL resolver whose servers respond with the rules from `servers`. */
 function createAccess(servers: (token: string) => string | Promise<string>, enableHostPolicy = false) {
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const call = async (_: string, { options }: { readonly options: { readonly token: string } }) => {
     const rules = await servers(options.token);
     return { value: { accessorId: `of ${options.token}`, isManagement: false, rules: [rules], services: [], nodes: [], expiresAt: undefined } };
@@ -29,9 +29,9 @@ describe("AgentAccess.checkHost", () => {
     await assert.rejects(access.checkHost("", "write"), denied("of own"));
 
     servers = () => new Promise(() => undefined);
-    clock.turn(60_000);
+    clock.advanceTo(60_000);
     const asked = assert.rejects(access.checkHost("", "write"), denied("of own"));
-    clock.turn(62_000);
+    clock.advanceTo(62_000);
     await asked;
   });
 

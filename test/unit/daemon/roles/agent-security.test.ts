@@ -5,17 +5,17 @@ import { after, describe, it } from "node:test";
 import type { RuntimeConfig } from "../../../../src/daemon/config/index.ts";
 import { AgentSecurity } from "../../../../src/daemon/roles/agent-security.ts";
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
-import { removeFolder, scratchFolder } from "../../../support/processes.ts";
-import { AUTHORITY, CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
+import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import { TEST_CA_CERT, CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
 import { createServerConfig } from "../../server/cluster.ts";
 
-const folder = scratchFolder("agent-security");
-after(() => removeFolder(folder));
+const folder = createTempDirectory("agent-security");
+after(() => removeDirectory(folder));
 const writeTempFile = (name: string, content: string): string => {
   writeFileSync(join(folder, name), content);
   return join(folder, name);
 };
-const [certFile, keyFile, caFile] = [writeTempFile("cert.pem", SERVER_CERT), writeTempFile("key.pem", SERVER_KEY), writeTempFile("ca.pem", AUTHORITY)];
+const [certFile, keyFile, caFile] = [writeTempFile("cert.pem", SERVER_CERT), writeTempFile("key.pem", SERVER_KEY), writeTempFile("ca.pem", TEST_CA_CERT)];
 
 function open(tls: Partial<RuntimeConfig["tls"]>, server = true): Promise<AgentSecurity> {
   const config = createServerConfig(1);

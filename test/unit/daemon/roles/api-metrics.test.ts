@@ -4,13 +4,13 @@ import { ApiMetricsBackend } from "../../../../src/daemon/roles/api-metrics.ts";
 import { RealMetrics } from "../../../../src/lib/platform/metrics.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Later } from "../../../../src/lib/util/later.ts";
-import type { Backend, ResponseOf } from "../../../../src/model/index.ts";
-import { HandClock } from "../../../support/hand-clock.ts";
+import type { Backend, MethodResponse } from "../../../../src/model/index.ts";
+import { ManualClock } from "../../../support/hand-clock.ts";
 import { createFakeBackend, READ } from "../../cluster/rpc/helpers.ts";
 
 describe("ApiMetricsBackend", () => {
   it("counts catalog requests and their outcomes under Consul's metric names", async () => {
-    const metrics = new RealMetrics({ clock: new HandClock(), prefix: "consul", hostName: undefined });
+    const metrics = new RealMetrics({ clock: new ManualClock(), prefix: "consul", hostName: undefined });
     const inner = createFakeBackend({
       "Catalog.Datacenters": () => Promise.resolve(["dc1"]),
       "Catalog.Services": () => Promise.reject(new KvorumError("no-leader", "No cluster leader")),
@@ -31,8 +31,8 @@ describe("ApiMetricsBackend", () => {
   });
 
   it("passes synchronous and deferred results through and counts only catalog reads", () => {
-    const metrics = new RealMetrics({ clock: new HandClock(), prefix: "consul", hostName: undefined });
-    const now: ResponseOf<"Catalog.Services"> = { value: {}, meta: { index: 7, lastContactMs: 0, knownLeader: true } };
+    const metrics = new RealMetrics({ clock: new ManualClock(), prefix: "consul", hostName: undefined });
+    const now: MethodResponse<"Catalog.Services"> = { value: {}, meta: { index: 7, lastContactMs: 0, knownLeader: true } };
     const soon = new Later<typeof now>();
     const never = new Later<typeof now>();
     const outcomes: Record<string, () => unknown> = {

@@ -6,23 +6,23 @@ import type { RuntimeConfig } from "../../../../src/daemon/config/index.ts";
 import { AgentSecurity } from "../../../../src/daemon/roles/agent-security.ts";
 import { loadCheckTlsIdentity, loadHttpsCredentials, loadHttpsOptions } from "../../../../src/daemon/roles/https.ts";
 import { RealFiles } from "../../../../src/lib/platform/files.ts";
-import { removeFolder, scratchFolder } from "../../../support/processes.ts";
-import { AUTHORITY, CLIENT_CERT, CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
+import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
+import { TEST_CA_CERT, CLIENT_CERT, CLIENT_KEY, SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
 import { createServerConfig } from "../../server/cluster.ts";
-import { server } from "../config/support.ts";
+import { loadServerConfig } from "../config/support.ts";
 
-const folder = scratchFolder("https");
-after(() => removeFolder(folder));
+const folder = createTempDirectory("https");
+after(() => removeDirectory(folder));
 const writeTempFile = (name: string, content: string): string => {
   writeFileSync(join(folder, name), content);
   return join(folder, name);
 };
 const certFile = writeTempFile("cert.pem", SERVER_CERT);
 const keyFile = writeTempFile("key.pem", SERVER_KEY);
-const caFile = writeTempFile("ca.pem", AUTHORITY);
+const caFile = writeTempFile("ca.pem", TEST_CA_CERT);
 const authorities = join(folder, "authorities");
 mkdirSync(authorities);
-writeFileSync(join(authorities, "one.pem"), AUTHORITY);
+writeFileSync(join(authorities, "one.pem"), TEST_CA_CERT);
 
 function withTls(tls: Partial<RuntimeConfig["tls"]>): RuntimeConfig {
   const config = createServerConfig(1);
@@ -73,13 +73,13 @@ describe("separate TLS settings for HTTPS and RPC", () => {
   const defaults = { cert_file: certFile, key_file: keyFile, ca_file: caFile, verify_incoming: true, verify_outgoing: true };
 
   it("loads separate files per interface and uses the RPC files for checks", async () => {
-    const config = await server({ enable_agent_tls_for_checks: true, tls: { defaults, https } });
+    const config = await loadServerConfig({ enable_agent_tls_for_checks: true, tls: { defaults, https } });
     const files = new RealFiles();
     const { cert, authorities: trusted, clientsMustShow } = await loadHttpsCredentials(config, files);
     assert.deepEqual([String(cert), trusted.map(String), clientsMustShow], [CLIENT_CERT, [CLIENT_CERT], false]);
     const rpc = await AgentSecurity.open(config, files);
-    assert.deepEqual([rpc.configuredCas, rpc.current.verifyIncoming, rpc.current.verifyOutgoing], [[AUTHORITY], true, true]);
+    assert.deepEqual([rpc.configuredCas, rpc.current.verifyIncoming, rpc.current.verifyOutgoing], [[TEST_CA_CERT], true, true]);
     const checks = await loadCheckTlsIdentity(config, files);
-    assert.deepEqual([String(checks?.own?.cert), checks?.authorities?.map(String)], [SERVER_CERT, [AUTHORITY]]);
+    assert.deepEqual([String(checks?.own?.cert), checks?.authorities?.map(String)], [SERVER_CERT, [TEST_CA_CERT]]);
   });
 });

@@ -6,7 +6,7 @@ import type { Logger } from "../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import type { Backend } from "../../../../src/model/index.ts";
-import { HandClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/hand-clock.ts";
 
 const servers = (...names: readonly string[]): Configuration => ({
   servers: names.map((name) => ({ id: asNodeId(name), name, address: `${name}:8300`, suffrage: "voter" })),
@@ -15,7 +15,7 @@ const servers = (...names: readonly string[]): Configuration => ({
 /** Starts a graceful leave of server `b` (one of two), whose token may not remove Raft peers. */
 function startLeave() {
   let configuration = servers("a", "b");
-  const clock = new HandClock();
+  const clock = new ManualClock();
   const warnings: string[] = [];
   const logger: Logger = { trace() {}, debug() {}, info() {}, warn: (text) => warnings.push(text), error() {}, named: () => logger };
   const listeners = new Set<(configuration: Configuration) => void>();
@@ -54,7 +54,7 @@ describe("leaving without permission to remove a Raft peer", () => {
   it("times out with a warning if the leader does not remove the server", async () => {
     const { clock, warnings, left } = startLeave();
     await settled();
-    clock.turn(5_000);
+    clock.advanceTo(5_000);
     await left;
     assert.deepEqual(warnings, ["Failed to leave the Raft configuration while leaving"]);
   });

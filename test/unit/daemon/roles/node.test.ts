@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, it } from "node:test";
 import type { RuntimeConfig } from "../../../../src/daemon/config/index.ts";
 import { planRecovery, type RunningNode, recoverCluster, startNode } from "../../../../src/daemon/roles/index.ts";
-import { realPlatform, type Signals, type StopSignal } from "../../../../src/lib/platform/index.ts";
+import { createRealPlatform, type Signals, type StopSignal } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
 import { createServerConfig, READ, TestCluster, WRITE } from "../../server/cluster.ts";
@@ -14,7 +14,7 @@ const HTTP = { ...createServerConfig(1).http, listen: ["127.0.0.1:0"] };
 
 /** Starts a node on the real platform, with signals supplied by the test. */
 async function start(scope: Scope, config: RuntimeConfig, signals?: Signals): Promise<RunningNode> {
-  const { signals: _own, ...platform } = realPlatform(scope, { log: { level: "error", write: (text) => process.stderr.write(text) } });
+  const { signals: _own, ...platform } = createRealPlatform(scope, { log: { level: "error", write: (text) => process.stderr.write(text) } });
   return scope.use(await startNode({ config, platform: signals === undefined ? platform : { ...platform, signals } }));
 }
 
@@ -105,7 +105,7 @@ describe("startNode", () => {
       await until("the write is replicated", () => node.state.kv.get("k" as never).value !== undefined);
       await cluster.stop(node);
       await using scope = new Scope();
-      const platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
+      const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
 
       const plan = await planRecovery({ platform, folder, address: "" });
       assert.equal(plan.before.length, 3);

@@ -6,8 +6,8 @@ import { BACKDATED_MS } from "../../../../src/lib/pki/index.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { type Backend, METHODS, type MethodName, NO_ASSIGNMENTS } from "../../../../src/model/index.ts";
 import { StateStore, type WatchSet } from "../../../../src/server/state/index.ts";
-import { classOfMethod, type MethodClass } from "../../../e2e/cluster/gate/classification.ts";
-import { requestFor } from "../../../e2e/cluster/gate/rpc-samples.ts";
+import { classifyMethod, type MethodClass } from "../../../e2e/cluster/gate/classification.ts";
+import { buildRpcSample } from "../../../e2e/cluster/gate/rpc-samples.ts";
 import { READ } from "../../server/cluster.ts";
 
 const TARGETS = { server: { address: "192.0.2.1", serverAddress: "192.0.2.1:8300" }, ids: { session: "s", query: "q", node: "n", task: "t" } };
@@ -64,7 +64,7 @@ async function isHandled(run: () => unknown): Promise<boolean> {
 }
 
 const call = (backend: Backend, method: MethodName, changes: object = {}): unknown =>
-  backend.call(method, { ...requestFor(method, TARGETS), sample: true, ...changes } as never);
+  backend.call(method, { ...buildRpcSample(method, TARGETS), sample: true, ...changes } as never);
 
 describe("every RPC method and stream", () => {
   const all: readonly MethodClass[] = ["open", "own", "admin", "managers"];
@@ -85,7 +85,7 @@ describe("every RPC method and stream", () => {
     it(`is limited to the classes [${allowed.join(", ")}] for ${who}`, async () => {
       const backend = createRestrictedBackend(setup, createPeer(name));
       for (const method of Object.keys(METHODS) as MethodName[])
-        assert.equal(await isHandled(() => call(backend, method)), allowed.includes(classOfMethod(method)), method);
+        assert.equal(await isHandled(() => call(backend, method)), allowed.includes(classifyMethod(method)), method);
       assert.equal(await isHandled(() => backend.saveSnapshot({ options: READ })), allowed.includes("admin"));
       assert.equal(await isHandled(() => backend.restoreSnapshot({ options: READ } as never)), allowed.includes("admin"));
     });

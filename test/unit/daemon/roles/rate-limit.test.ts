@@ -4,7 +4,7 @@ import { RateLimitedBackend } from "../../../../src/daemon/roles/rate-limit.ts";
 import { RealMetrics } from "../../../../src/lib/platform/metrics.ts";
 import { TokenBucket } from "../../../../src/lib/util/token-bucket.ts";
 import type { Backend } from "../../../../src/model/index.ts";
-import { HandClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/hand-clock.ts";
 import { createFakeBackend, READ } from "../../cluster/rpc/helpers.ts";
 
 function countTaken(bucket: TokenBucket, tries: number): number {
@@ -13,37 +13,37 @@ function countTaken(bucket: TokenBucket, tries: number): number {
 
 describe("TokenBucket", () => {
   it("allows an initial burst, then refills at its rate up to the burst size", () => {
-    const clock = new HandClock();
+    const clock = new ManualClock();
     const bucket = new TokenBucket({ perSecond: 2, burst: 3 }, clock);
     assert.equal(countTaken(bucket, 10), 3);
-    clock.turn(499);
+    clock.advanceTo(499);
     assert.equal(countTaken(bucket, 10), 0);
-    clock.turn(1_000);
+    clock.advanceTo(1_000);
     assert.equal(countTaken(bucket, 10), 2);
-    clock.turn(100_000);
+    clock.advanceTo(100_000);
     assert.equal(countTaken(bucket, 10), 3);
   });
 
   it("allows everything at an infinite rate and nothing with a burst of 0", () => {
-    const clock = new HandClock();
+    const clock = new ManualClock();
     assert.equal(countTaken(new TokenBucket({ perSecond: Number.POSITIVE_INFINITY, burst: 0 }, clock), 1_000), 1_000);
     assert.equal(countTaken(new TokenBucket({ perSecond: 5, burst: 0 }, clock), 10), 0);
   });
 
   it("applies a rate change while in use", () => {
-    const clock = new HandClock();
+    const clock = new ManualClock();
     const bucket = new TokenBucket({ perSecond: Number.POSITIVE_INFINITY, burst: 1_000 }, clock);
     assert.equal(countTaken(bucket, 5_000), 5_000);
-    bucket.change({ perSecond: 1, burst: 2 });
+    bucket.setRate({ perSecond: 1, burst: 2 });
     assert.equal(countTaken(bucket, 10), 2);
-    clock.turn(1_000);
+    clock.advanceTo(1_000);
     assert.equal(countTaken(bucket, 10), 1);
   });
 });
 
 describe("RateLimitedBackend", () => {
   it("rejects an excess call with Consul's message and counts it", async () => {
-    const clock = new HandClock();
+    const clock = new ManualClock();
     const metrics = new RealMetrics({ clock, prefix: "consul", hostName: undefined });
     const inner = createFakeBackend({
       "Status.Leader": () => Promise.resolve("127.0.0.1:8300"),
@@ -63,7 +63,7 @@ describe("RateLimitedBackend", () => {
   });
 
   it("passes synchronous reads through and rejects an excess read", async () => {
-    const clock = new HandClock();
+    const clock = new ManualClock();
     const metrics = new RealMetrics({ clock, prefix: "consul", hostName: undefined });
     const list = { value: [], meta: { index: 1, knownLeader: true, lastContactMs: 0 } };
     const inner = { ...createFakeBackend({}), call: (() => list) as unknown as Backend["call"] };

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import type { LocalAgent } from "../../../../src/agent/discovery/index.ts";
 import { RemovalNotifier } from "../../../../src/daemon/roles/removal-notifier.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
-import type { RequestOf } from "../../../../src/model/index.ts";
+import type { MethodRequest } from "../../../../src/model/index.ts";
 import { ScriptedBackend, TestLog } from "../../api/consul/scripted-backend.ts";
 import { check, service } from "../../server/state/harness.ts";
 
@@ -15,8 +15,8 @@ function createFixture(script: ConstructorParameters<typeof ScriptedBackend>[0] 
   // the only agent method that is called
   const local = { verifyRemoval: (what: unknown) => removed.push(what) } as unknown as LocalAgent;
   const backend = new RemovalNotifier(inner, { nodeName: "n1", local }, new TestLog().logger);
-  const fired = (): readonly RequestOf<"Event.Fire">[] =>
-    inner.asked.filter(({ method }) => method === "Event.Fire").map(({ request }) => request as RequestOf<"Event.Fire">);
+  const fired = (): readonly MethodRequest<"Event.Fire">[] =>
+    inner.asked.filter(({ method }) => method === "Event.Fire").map(({ request }) => request as MethodRequest<"Event.Fire">);
   return { backend, local, removed, fired };
 }
 

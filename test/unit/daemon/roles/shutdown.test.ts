@@ -46,7 +46,7 @@ describe("agent signal handling", () => {
       assert.throws(() => stopping.checkpoint(), StartupAbortedError);
       assert.equal(await stopping.stopped, reason);
       assert(scope.closed);
-      assert.equal(((await stopping.failed(new Error("a closed part"))) as StartupAbortedError).reason, reason);
+      assert.equal(((await stopping.cleanUpFailedStart(new Error("a closed part"))) as StartupAbortedError).reason, reason);
       send(signal);
       assert.deepEqual(done, [`${signal} has the system's own effect`]);
     });
@@ -76,7 +76,7 @@ describe("agent signal handling", () => {
   it("removes its handler after a failed start", async () => {
     const { stopping, send, done } = createFixture(true);
     const startError = new Error("port taken");
-    assert.equal(await stopping.failed(startError), startError);
+    assert.equal(await stopping.cleanUpFailedStart(startError), startError);
     await stopping.stopped;
     send("SIGTERM");
     assert.deepEqual(done, ["SIGTERM has the system's own effect"]);

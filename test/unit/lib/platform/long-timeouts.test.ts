@@ -6,7 +6,7 @@ import { describe, it, type TestContext } from "node:test";
 import { createTimeoutSignal, Timer } from "../../../../src/lib/platform/index.ts";
 import { RealProcesses } from "../../../../src/lib/platform/processes.ts";
 import { RealWebClient } from "../../../../src/lib/platform/web-client.ts";
-import { projectFiles, textOf } from "../../../architecture/files.ts";
+import { listProjectFiles, readProjectFile } from "../../../architecture/files.ts";
 
 const MONTH_MS = 720 * 3_600_000;
 
@@ -41,9 +41,9 @@ describe("a timeout of a month", () => {
 
   it("cannot reach Node's own timers, which only get constant delays", () => {
     const allowed = /^src\/(ui\/|platform\/(dial\/timer|loop-lag|runtime-metrics)\.ts)/;
-    const calls = projectFiles()
+    const calls = listProjectFiles()
       .filter((path) => /^src\/.*\.ts$/.test(path) && !allowed.test(path))
-      .flatMap((path) => [...textOf(path).matchAll(/\b(?:setTimeout|setInterval|AbortSignal\.timeout)\(.*/g)].map(([call]) => `${path}: ${call}`));
+      .flatMap((path) => [...readProjectFile(path).matchAll(/\b(?:setTimeout|setInterval|AbortSignal\.timeout)\(.*/g)].map(([call]) => `${path}: ${call}`));
     assert.deepEqual(
       calls.filter((call) => !/\b([A-Z_]+_MS|\d+)\)/.test(call)),
       [],

@@ -1,14 +1,14 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Clock, type MonotonicMs, realPlatform, type UnixMs } from "../../../../src/lib/platform/index.ts";
+import { type Clock, type MonotonicMs, createRealPlatform, type UnixMs } from "../../../../src/lib/platform/index.ts";
 import { RealMetrics } from "../../../../src/lib/platform/metrics.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 
 const START = Date.UTC(2026, 10, 20, 10, 48, 33);
 
 describe("metrics", () => {
-  it("have every declared series in both outputs from the start, and nothing that is not a number", async () => {
-    const { metrics } = at(START);
+  it("include every registered series in both outputs from the start, without NaN", async () => {
+    const { metrics } = createMetricsAt(START);
     metrics.counter("raft.apply", "Entries applied");
     metrics.gauge("session_ttl.active", "Sessions with a time to live");
     metrics.histogram("raft.commitTime", "Time to commit");
@@ -28,15 +28,15 @@ describe("metrics", () => {
     assert.doesNotMatch(text, /NaN/);
   });
 
-  it("show the last whole ten seconds, as Consul's agent does", () => {
-    const { metrics, clock } = at(START);
+  it("report the last complete ten-second interval, as Consul does", () => {
+    const { metrics, clock } = createMetricsAt(START);
     const commits = metrics.histogram("raft.commitTime", "Time to commit");
     const applied = metrics.counter("raft.apply", "Entries applied");
     for (const ms of [1, 2, 6]) commits.observe(ms);
     applied.add(5);
     clock.set(START + 10_000);
-    metrics.turnOver();
-    applied.add(100); // belongs to the interval that is not over yet
+    metrics.rotateInterval();
+    applied.add(100); // Belongs to the current, incomplete interval.
 
     const { Samples, Counters, Timestamp } = metrics.report();
 
@@ -45,8 +45,8 @@ describe("metrics", () => {
     assert.deepEqual([Counters[0]?.Count, Counters[0]?.Sum], [1, 5]);
   });
 
-  it("tell series of one name apart by labels, and give a series declared twice as one", async () => {
-    const { metrics } = at(START);
+  it("distinguish series by labels, and merge duplicate registrations", async () => {
+    const { metrics } = createMetricsAt(START);
     metrics.counter("fsm.ca", "Changes", { op: "a" }).add(1);
     metrics.counter("fsm.ca", "Changes", { op: "b" }).add(2);
     metrics.counter("fsm.ca", "Changes", { op: "a" }).add(3);
@@ -60,8 +60,8 @@ describe("metrics", () => {
     assert.match((await metrics.prometheus()).text, /consul_fsm_ca\{op="a"\} 4\nconsul_fsm_ca\{op="b"\} 2/);
   });
 
-  it("take the quantiles of the last minute", async () => {
-    const { metrics, clock } = at(START);
+  it("compute quantiles over the last minute", async () => {
+    const { metrics, clock } = createMetricsAt(START);
     const series = metrics.histogram("x", "X");
     for (let value = 1; value <= 100; value++) series.observe(value);
     assert.match((await metrics.prometheus()).text, /quantile="0.5"\} 51\n.*quantile="0.9"\} 91\n.*quantile="0.99"\} 100\n/);
@@ -69,19 +69,19 @@ describe("metrics", () => {
     assert.match((await metrics.prometheus()).text, /quantile="0.5"\} 0\n.*\n.*\nconsul_x_sum 5050\nconsul_x_count 100\n/);
   });
 
-  it("refuse to let what is not a number through", () => {
-    const { metrics } = at(START);
+  it("discard NaN values and reject negative counter increments", () => {
+    const { metrics } = createMetricsAt(START);
     const gauge = metrics.gauge("g", "G");
     gauge.set(Number.NaN);
     metrics.histogram("h", "H").observe(Number.NaN);
     assert.equal(metrics.report().Gauges[0]?.Value, 0);
     assert.equal(metrics.report().Samples[0]?.Count, 0);
-    assert.throws(() => metrics.counter("c", "C").add(-1), /a counter only grows/);
+    assert.throws(() => metrics.counter("c", "C").add(-1), /a counter increment must not be negative/);
   });
 
-  it("know the process itself", async () => {
+  it("include the process's runtime metrics", async () => {
     await using scope = new Scope();
-    const { metricsView } = realPlatform(scope, { log: { level: "error", write: () => {} } });
+    const { metricsView } = createRealPlatform(scope, { log: { level: "error", write: () => {} } });
     const gauges = new Map(metricsView.report().Gauges.map(({ Name, Value }) => [Name, Value]));
     for (const name of ["consul.runtime.alloc_bytes", "consul.runtime.sys_bytes", "consul.process.cpu_seconds", "consul.process.start_time_seconds"]) {
       assert.ok((gauges.get(name) ?? 0) > 0, name);
@@ -90,7 +90,7 @@ describe("metrics", () => {
   });
 });
 
-function at(start: number): { readonly metrics: RealMetrics; readonly clock: Clock & { set(ms: number): void } } {
+function createMetricsAt(start: number): { readonly metrics: RealMetrics; readonly clock: Clock & { set(ms: number): void } } {
   let now = start;
   const clock = {
     now: () => now as MonotonicMs,

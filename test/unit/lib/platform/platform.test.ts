@@ -3,29 +3,29 @@ import { mkdtemp, rm, stat, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
-import { parseAddress, type RealPlatform, realPlatform } from "../../../../src/lib/platform/index.ts";
+import { parseAddress, type RealPlatform, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { until } from "../../../support/until.ts";
 
-/** A machine may stand still for as long. */
+/** Generous, because a loaded test machine can stall this long. */
 const CONNECT_MS = 30_000;
 
-let folder: string;
+let directory: string;
 let platform: RealPlatform;
 const scope = new Scope();
 const lines: string[] = [];
 
 before(async () => {
-  folder = await mkdtemp(join(tmpdir(), "kvorum-platform-"));
-  platform = realPlatform(scope, { log: { level: "info", write: (text) => void lines.push(text) } });
+  directory = await mkdtemp(join(tmpdir(), "kvorum-platform-"));
+  platform = createRealPlatform(scope, { log: { level: "info", write: (text) => void lines.push(text) } });
 });
 after(async () => {
   await scope[Symbol.asyncDispose]();
-  await rm(folder, { recursive: true });
+  await rm(directory, { recursive: true });
 });
 
 describe("clock", () => {
-  it("calls once after the time, and not when cancelled", async () => {
+  it("fires a timer once after its delay, unless it is canceled", async () => {
     const { clock } = platform;
     const begun = clock.now();
     let cancelled = 0;
@@ -40,14 +40,15 @@ describe("clock", () => {
 });
 
 describe("random", () => {
-  it("is even below any bound, and gives as many bytes as asked", () => {
+  it("returns uniform integers below the bound and the requested number of bytes", () => {
     const counts = new Map([0, 1, 2].map((value) => [value, 0]));
     for (let round = 0; round < 9000; round++) {
       const value = platform.random.int(3);
       counts.set(value, (counts.get(value) ?? 0) + 1);
     }
     assert.deepEqual([...counts.keys()], [0, 1, 2]);
-    for (const count of counts.values()) assert.ok(count > 2600 && count < 3400, `${count} of 9000`); // eight deviations from 3000
+    // Eight standard deviations from 3000.
+    for (const count of counts.values()) assert.ok(count > 2600 && count < 3400, `${count} of 9000`);
     for (let at = 0; at < 1000; at++) assert.ok(platform.random.int(2 ** 48) < 2 ** 48);
     assert.equal(platform.random.int(1), 0);
     for (const count of [0, 1, 16, 1023, 5000]) assert.equal(platform.random.bytes(count).length, count);
@@ -57,12 +58,12 @@ describe("random", () => {
 });
 
 describe("network", () => {
-  it("carries bytes both ways and tells of the end", async () => {
-    const heard: string[] = [];
+  it("transfers data in both directions and reports the close", async () => {
+    const events: string[] = [];
     const ends: string[] = [];
     const listener = await platform.network.listen("127.0.0.1:0", (connection) => ({
       onData: (bytes) => {
-        heard.push(bytes.toString());
+        events.push(bytes.toString());
         connection.write(Buffer.from("pong"));
       },
       onClose: (error) => void ends.push(`server ${error}`),
@@ -88,12 +89,12 @@ describe("network", () => {
     });
     assert.equal(await answered, "pong");
     await listener[Symbol.asyncDispose]();
-    await until("both ends are told", () => ends.length === 2);
-    assert.deepEqual(heard, ["ping"]);
+    await until("both sides report the close", () => ends.length === 2);
+    assert.deepEqual(events, ["ping"]);
     assert.deepEqual(ends.sort(), ["client undefined", "server undefined"]);
   });
 
-  it("says when more should wait, how much does, and when it has gone", async () => {
+  it("signals backpressure, reports the buffered size and emits drain", async () => {
     let drained = false;
     let received = 0;
     const count = (bytes: Buffer): void => {
@@ -112,14 +113,14 @@ describe("network", () => {
     let sent = 0;
     for (let goesOn = true; goesOn; sent += 1_000_000) goesOn = connection.write(Buffer.alloc(1_000_000));
     assert.ok(connection.buffered > 0);
-    await until("all has been read", () => drained && received === sent);
+    await until("all data has been received", () => drained && received === sent);
     assert.equal(connection.buffered, 0);
     connection.destroy();
     assert.equal(connection.write(Buffer.from("late")), false);
     await listener[Symbol.asyncDispose]();
   });
 
-  it("refuses with code unavailable: nobody there, no answer, an address in use, an address not ours", async () => {
+  it("rejects a refused connection and an occupied, non-local or malformed address", async () => {
     const handlers = () => ({ onData: () => {}, onClose: () => {} });
     await using listener = await platform.network.listen("127.0.0.1:0", handlers);
     await assert.rejects(platform.network.connect("127.0.0.1:1", handlers, CONNECT_MS), {
@@ -131,7 +132,7 @@ describe("network", () => {
     await assert.rejects(platform.network.connect("nonsense", handlers, CONNECT_MS), { code: "bad-request" });
   });
 
-  it("reads addresses of both families", () => {
+  it("parses IPv4 and IPv6 addresses", () => {
     assert.deepEqual(parseAddress("10.0.0.1:8300"), { host: "10.0.0.1", port: 8300 });
     assert.deepEqual(parseAddress("[::1]:8300"), { host: "::1", port: 8300 });
     for (const address of ["10.0.0.1", "a:b", "::1:8300", "x:70000", ""]) assert.throws(() => parseAddress(address), { code: "bad-request" });
@@ -139,9 +140,9 @@ describe("network", () => {
 });
 
 describe("files", () => {
-  it("keep what they hold to their owner, in folders that were open before too", async () => {
+  it("restricts files and private directories to their owner, including existing directories", async () => {
     const { files } = platform;
-    const [open, closed] = [join(folder, "open"), join(folder, "closed")];
+    const [open, closed] = [join(directory, "open"), join(directory, "closed")];
     await files.makeFolder(open);
     await files.makeFolder(closed);
     await files.makeFolder(closed, { private: true });
@@ -153,7 +154,7 @@ describe("files", () => {
 
   it("reads, writes, replaces, lists and removes", async () => {
     const { files } = platform;
-    const inner = join(folder, "a", "b");
+    const inner = join(directory, "a", "b");
     await files.makeFolder(inner);
     const path = join(inner, "file");
     assert.equal(await files.read(path), undefined);
@@ -169,22 +170,22 @@ describe("files", () => {
     assert.equal(await files.size(path), 3);
     await files.rename(path, join(inner, "other"));
     assert.deepEqual(await files.list(inner), ["other"]);
-    await files.remove(join(folder, "a"));
-    await files.remove(join(folder, "a"));
+    await files.remove(join(directory, "a"));
+    await files.remove(join(directory, "a"));
     assert.deepEqual(await files.list(inner), []);
   });
 
   it("fails with code disk and the path", async () => {
     const { files } = platform;
-    await writeFile(join(folder, "plain"), "");
-    await assert.rejects(files.create(join(folder, "none", "x")), { code: "disk", message: /^Cannot create ".*none\/x": ENOENT/ });
-    await assert.rejects(files.readAt(join(folder, "none"), 0, 1), { code: "disk", message: /^Cannot read ".*none": ENOENT/ });
-    await assert.rejects(files.list(join(folder, "plain")), { code: "disk", message: /ENOTDIR/ });
+    await writeFile(join(directory, "plain"), "");
+    await assert.rejects(files.create(join(directory, "none", "x")), { code: "disk", message: /^Cannot create ".*none\/x": ENOENT/ });
+    await assert.rejects(files.readAt(join(directory, "none"), 0, 1), { code: "disk", message: /^Cannot read ".*none": ENOENT/ });
+    await assert.rejects(files.list(join(directory, "plain")), { code: "disk", message: /ENOTDIR/ });
   });
 });
 
 describe("log", () => {
-  it("prints as Consul's agent does, from the level asked for, which may change", () => {
+  it("prints lines in Consul's format and applies level changes", () => {
     lines.length = 0;
     const logger = platform.log.logger.named("server").named("raft");
     logger.debug("not seen");
@@ -202,46 +203,46 @@ describe("log", () => {
     assert.match(lines[1] ?? "", / \[TRACE\] agent\.server\.raft: seen\n$/);
   });
 
-  it("has a form in JSON, with Consul's names", async () => {
+  it("prints JSON with Consul's field names", async () => {
     await using own = new Scope();
     const printed: string[] = [];
-    const json = realPlatform(own, { log: { level: "info", json: true, write: (text) => void printed.push(text) } });
+    const json = createRealPlatform(own, { log: { level: "info", json: true, write: (text) => void printed.push(text) } });
     json.log.logger.warn("careful", { service: "a b" });
     const line = JSON.parse(printed[0] ?? "");
     assert.deepEqual({ ...line, "@timestamp": 0 }, { "@level": "warn", "@message": "careful", "@module": "agent", "@timestamp": 0, service: "a b" });
     assert.match(line["@timestamp"], /^\d{4}-.*\.\d{6}Z$/);
   });
 
-  it("gives listeners what they ask for until they have enough", () => {
-    const heard: string[] = [];
-    const listening = platform.log.listen("debug", (line) => void heard.push(`${line.level} ${line.message}`));
+  it("delivers lines at a listener's level until it is disposed", () => {
+    const events: string[] = [];
+    const listening = platform.log.listen("debug", (line) => void events.push(`${line.level} ${line.message}`));
     platform.log.logger.debug("one");
     platform.log.logger.trace("two");
     listening[Symbol.dispose]();
     platform.log.logger.error("three");
-    assert.deepEqual(heard, ["debug one"]);
+    assert.deepEqual(events, ["debug one"]);
   });
 });
 
 describe("loop lag", () => {
-  it("tells how long the loop was kept", async () => {
+  it("reports the duration of an event-loop stall", async () => {
     const stalls: number[] = [];
     using _listening = platform.loopLag.onStall((lagMs) => void stalls.push(lagMs));
     const begun = performance.now();
-    while (performance.now() - begun < 560); // the stall itself
-    // The loop may have been asked at any time before it began: what is told is shorter by up to that much.
-    await until("the stall is told", () => stalls.some((lagMs) => lagMs >= 300));
+    while (performance.now() - begun < 560); // Block the event loop.
+    // The reported lag can be shorter than the stall by up to one probe interval.
+    await until("the stall is reported", () => stalls.some((lagMs) => lagMs >= 300));
   });
 });
 
 describe("signals", () => {
-  it("come to the listener while it listens", async () => {
-    const heard: string[] = [];
-    const listening = platform.signals.onSignal((signal) => void heard.push(signal));
+  it("delivers signals to a listener until it is disposed", async () => {
+    const events: string[] = [];
+    const listening = platform.signals.onSignal((signal) => void events.push(signal));
     process.kill(process.pid, "SIGHUP");
-    await until("the signal is heard", () => heard.length === 1);
+    await until("the signal is delivered", () => events.length === 1);
     listening[Symbol.dispose]();
-    assert.deepEqual(heard, ["SIGHUP"]);
+    assert.deepEqual(events, ["SIGHUP"]);
     assert.equal(process.listenerCount("SIGHUP"), 0);
   });
 });

@@ -1,29 +1,29 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { Recurring } from "../../../../src/lib/platform/index.ts";
-import { HandClock } from "../../../support/hand-clock.ts";
+import { RecurringTask } from "../../../../src/lib/platform/index.ts";
+import { ManualClock } from "../../../support/hand-clock.ts";
 
-/** A task whose runs end when the test says so. */
-function task() {
-  const clock = new HandClock();
+/** Creates a recurring task whose runs the test completes manually. */
+function createTask() {
+  const clock = new ManualClock();
   const runs: { readonly at: number; readonly end: (error?: Error) => void }[] = [];
   const failures: unknown[] = [];
-  const recurring = new Recurring({
+  const recurring = new RecurringTask({
     clock,
     run: () => new Promise((resolve, reject) => void runs.push({ at: clock.now(), end: (error) => (error === undefined ? resolve() : reject(error)) })),
     pauseMs: () => 100,
     failed: (error) => failures.push(error),
   });
   const turn = async (to: number): Promise<void> => {
-    clock.turn(to);
+    clock.advanceTo(to);
     await new Promise((resolve) => setImmediate(resolve));
   };
   return { recurring, runs, failures, turn };
 }
 
-describe("Recurring", () => {
-  it("runs again so long after each end, also after a failure, and never twice at a time", async () => {
-    const { recurring, runs, failures, turn } = task();
+describe("RecurringTask", () => {
+  it("pauses after each run, continues after a failure, and never overlaps runs", async () => {
+    const { recurring, runs, failures, turn } = createTask();
     recurring.next(10);
     await turn(500);
     assert.deepEqual(
@@ -42,8 +42,8 @@ describe("Recurring", () => {
     assert.equal(failures.length, 1);
   });
 
-  it("runs earlier or later when it is told to, counted from the end of a run that is under way", async () => {
-    const { recurring, runs, turn } = task();
+  it("can be rescheduled, counting from the end of a run in progress", async () => {
+    const { recurring, runs, turn } = createTask();
     recurring.next(10);
     recurring.next(20);
     await turn(50);
@@ -57,8 +57,8 @@ describe("Recurring", () => {
     );
   });
 
-  it("ends when it is disposed, and tells of no failure after that", async () => {
-    const { recurring, runs, failures, turn } = task();
+  it("stops running and reporting failures once disposed", async () => {
+    const { recurring, runs, failures, turn } = createTask();
     recurring.next(0);
     await turn(1);
     recurring[Symbol.dispose]();

@@ -5,34 +5,34 @@ import { connect, createServer, type Socket } from "node:net";
 import { after, before, describe, it } from "node:test";
 import { keepAlive } from "../../../../src/lib/platform/keep-alive.ts";
 import { RealNetwork } from "../../../../src/lib/platform/network.ts";
-import { type SystemCalls, systemCalls } from "../../../../src/lib/platform/system-calls.ts";
+import { type SystemCalls, loadSystemCalls } from "../../../../src/lib/platform/system-calls.ts";
 import { cannotRun } from "../../../support/missing.ts";
 
 describe("system calls", () => {
   let calls: SystemCalls | undefined;
   before(async () => {
-    calls = await systemCalls();
+    calls = await loadSystemCalls();
   });
 
-  for (const [everywhere, asked] of [
+  for (const [wildcard, destination] of [
     ["0.0.0.0", "127.0.0.1"],
     ["0.0.0.0", "127.0.0.2"],
     ["[::]", "127.0.0.3"],
     ["[::]", "::1"],
   ] as const) {
-    it(`an answer by UDP of a socket at ${everywhere} leaves from ${asked} when that was asked (RFC 2181 §4)`, async (t) => {
+    it(`a UDP socket bound to ${wildcard} replies from ${destination} when the request was sent there (RFC 2181 §4)`, async (t) => {
       if (calls === undefined) return cannotRun(t, "Linux with the package koffi");
-      const client = dgram.createSocket(asked.includes(":") ? "udp6" : "udp4");
+      const client = dgram.createSocket(destination.includes(":") ? "udp6" : "udp4");
       after(() => client.close());
-      client.bind(0, asked.includes(":") ? "::1" : "127.0.0.1");
+      client.bind(0, destination.includes(":") ? "::1" : "127.0.0.1");
       await once(client, "listening");
-      const { port } = client.address(); // of another protocol's numbers, mostly free at other addresses too
-      const heard: string[] = [];
+      const { port } = client.address(); // A nearby port is likely to be free on all addresses.
+      const senders: string[] = [];
       await using socket = await new RealNetwork().bindDatagrams(
-        `${everywhere}:${port > 60_000 ? port - 7 : port + 7}`,
+        `${wildcard}:${port > 60_000 ? port - 7 : port + 7}`,
         {
           onMessage: (bytes, from) => {
-            heard.push(from.host);
+            senders.push(from.host);
             socket.send(Buffer.from(`now ${bytes}`), from);
             setImmediate(() => socket.send(Buffer.from(`later ${bytes}`), from));
           },
@@ -40,15 +40,16 @@ describe("system calls", () => {
         },
         { answers: true },
       );
-      client.connect(Number(socket.address.split(":").at(-1)), asked); // from now on it hears nobody else
+      // A connected socket only receives from this address.
+      client.connect(Number(socket.address.split(":").at(-1)), destination);
       await once(client, "connect");
       client.send("a");
       assert.deepEqual([String((await once(client, "message"))[0]), String((await once(client, "message"))[0])], ["now a", "later a"]);
-      assert.equal(heard.length, 1);
+      assert.equal(senders.length, 1);
     });
   }
 
-  it("an address that is taken is told of", async (t) => {
+  it("binding an address that is in use rejects with EADDRINUSE", async (t) => {
     if (calls === undefined) return cannotRun(t, "Linux with the package koffi");
     const other = dgram.createSocket("udp4").bind(0, "127.0.0.1");
     after(() => other.close());
@@ -60,7 +61,7 @@ describe("system calls", () => {
     });
   });
 
-  it("an idle connection is given up after five minutes without an answer, not earlier", async (t) => {
+  it("keepalive drops an idle connection after five minutes without a response", async (t) => {
     if (calls === undefined) return cannotRun(t, "Linux with the package koffi");
     const { default: koffi } = await import("koffi");
     const getsockopt = koffi.load(null).func("int getsockopt(int, int, int, void *, void *)");
@@ -70,7 +71,7 @@ describe("system calls", () => {
     assert(typeof address === "object" && address !== null);
     const client = connect(address.port, "127.0.0.1");
     const [socket] = (await once(server, "connection")) as [Socket & { readonly _handle: { readonly fd: number } }];
-    keepAlive(socket); // may still have to load what it needs
+    keepAlive(socket); // The first call may only start loading the bindings.
     await new Promise((resolve) => setImmediate(resolve));
 
     keepAlive(socket);

@@ -1,49 +1,49 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type Connection, type Network, realPlatform } from "../../../../src/lib/platform/index.ts";
+import { type Connection, type Network, createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { TELEMETRY_SAMPLES_MAX } from "../../../../src/lib/platform/limits.ts";
 import { MetricFilter } from "../../../../src/lib/platform/metric-filter.ts";
 import { RealMetrics } from "../../../../src/lib/platform/metrics.ts";
-import { Sending, type TelemetryTargets } from "../../../../src/lib/platform/telemetry/sending.ts";
-import { datagramsOf } from "../../../../src/lib/platform/telemetry/statsd.ts";
+import { TelemetryExporter, type TelemetryTargets } from "../../../../src/lib/platform/telemetry/exporter.ts";
+import { packDatagrams } from "../../../../src/lib/platform/telemetry/statsd.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import { HandClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/hand-clock.ts";
 import { until } from "../../../support/until.ts";
 
 const NONE: TelemetryTargets = { statsdAddress: "", dogstatsdAddress: "", dogstatsdTags: [], statsiteAddress: "" };
 
-/** Metrics that are sent on real sockets, ten times a second of the hand clock. */
-function sending(scope: Scope, targets: Partial<TelemetryTargets>, network?: Network): { readonly metrics: RealMetrics; readonly turn: () => void } {
-  const clock = new HandClock();
-  const platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
+/** Creates metrics that are exported over real sockets, flushed every 100 ms of a manual clock. */
+function createExportedMetrics(scope: Scope, targets: Partial<TelemetryTargets>, network?: Network): { readonly metrics: RealMetrics; readonly turn: () => void } {
+  const clock = new ManualClock();
+  const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
   const metrics = new RealMetrics({ clock, prefix: "consul", hostName: "vm" });
   const style = { prefix: "consul", hostName: "vm" };
   const logger = platform.log.logger;
-  metrics.tell(scope.use(new Sending({ targets: { ...NONE, ...targets }, style, network: network ?? platform.network, clock, logger, metrics })));
+  metrics.setSink(scope.use(new TelemetryExporter({ targets: { ...NONE, ...targets }, style, network: network ?? platform.network, clock, logger, metrics })));
   let now = 0;
   return {
     metrics,
     turn: () => {
       now += 100;
-      clock.turn(now);
+      clock.advanceTo(now);
     },
   };
 }
 
-/** Hears datagrams on a port of its own. */
-async function listener(scope: Scope): Promise<{ readonly address: string; readonly heard: string[] }> {
-  const { network } = realPlatform(scope, { log: { level: "error", write: () => undefined } });
+/** Starts a UDP receiver on a free port. */
+async function startUdpReceiver(scope: Scope): Promise<{ readonly address: string; readonly heard: string[] }> {
+  const { network } = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
   const heard: string[] = [];
   const socket = await network.bindDatagrams("127.0.0.1:0", { onMessage: (bytes) => heard.push(bytes.toString()), onSendFailed: () => undefined });
   scope.use(socket);
   return { address: socket.address, heard };
 }
 
-describe("metrics for StatsD", () => {
-  it("are summed up, gauges with the host's name, samples one by one, many in a datagram", async () => {
+describe("StatsD exporter", () => {
+  it("sums counters, adds the host name to gauges, and batches individual samples in one datagram", async () => {
     await using scope = new Scope();
-    const { address, heard } = await listener(scope);
-    const { metrics, turn } = sending(scope, { statsdAddress: address });
+    const { address, heard } = await startUdpReceiver(scope);
+    const { metrics, turn } = createExportedMetrics(scope, { statsdAddress: address });
     metrics.counter("rpc.request", "h").add(2);
     metrics.counter("rpc.request", "h").add(1);
     metrics.counter("fsm.session", "h", { op: "create" }).add(1);
@@ -51,7 +51,7 @@ describe("metrics for StatsD", () => {
     metrics.gauge("session_ttl.active", "h").set(4);
     for (const ms of [1.5, 2]) metrics.histogram("raft.commitTime", "h").observe(ms);
 
-    await until("they have come", () => {
+    await until("the metrics arrive", () => {
       turn();
       return heard.length > 0;
     });
@@ -67,21 +67,21 @@ describe("metrics for StatsD", () => {
     const before = heard.length;
     turn();
     metrics.counter("rpc.request", "h").add(1);
-    await until("the next one has come", () => {
+    await until("the next datagram arrives", () => {
       turn();
       return heard.length > before;
     });
     assert.equal(heard[before], "consul.rpc.request:1.000000|c\n");
   });
 
-  it("carry tags for DogStatsD, and no host's name", async () => {
+  it("sends tags and no host name to DogStatsD", async () => {
     await using scope = new Scope();
-    const { address, heard } = await listener(scope);
-    const { metrics, turn } = sending(scope, { dogstatsdAddress: address, dogstatsdTags: ["env:test"] });
+    const { address, heard } = await startUdpReceiver(scope);
+    const { metrics, turn } = createExportedMetrics(scope, { dogstatsdAddress: address, dogstatsdTags: ["env:test"] });
     metrics.counter("fsm.session", "h", { op: "create" }).add(1);
     metrics.gauge("session_ttl.active", "h").set(3);
 
-    await until("they have come", () => {
+    await until("the metrics arrive", () => {
       turn();
       return heard.length > 0;
     });
@@ -89,32 +89,32 @@ describe("metrics for StatsD", () => {
     assert.deepEqual(heard[0]?.split("\n"), ["consul.fsm.session:1|c|#env:test,op:create", "consul.session_ttl.active:3.000000|g|#env:test", ""]);
   });
 
-  it("fill datagrams of 1,400 bytes and never more", () => {
+  it("fills datagrams up to 1,400 bytes", () => {
     const lines = Array.from({ length: 100 }, (_, at) => `consul.some.name.number.${at}:1.000000|c`);
-    const datagrams = datagramsOf([...lines, "x".repeat(2_000)]);
+    const datagrams = packDatagrams([...lines, "x".repeat(2_000)]);
     assert.ok(datagrams.every(({ length }) => length <= 1_400));
     assert.equal(datagrams.map(String).join(""), `${lines.join("\n")}\n`);
     assert.equal(datagrams.length, Math.ceil(datagrams.reduce((sum, { length }) => sum + length, 0) / 1_400));
   });
 
-  it("are bounded: what finds no room is dropped and counted, and nobody waits", async () => {
+  it("drops and counts samples beyond the buffer limit without blocking", async () => {
     await using scope = new Scope();
-    const { address, heard } = await listener(scope);
-    const { metrics, turn } = sending(scope, { statsdAddress: address });
+    const { address, heard } = await startUdpReceiver(scope);
+    const { metrics, turn } = createExportedMetrics(scope, { statsdAddress: address });
     const sample = metrics.histogram("raft.commitTime", "h");
     for (let at = 0; at < TELEMETRY_SAMPLES_MAX + 7; at++) sample.observe(1);
 
-    await until("the drops are told", () => {
+    await until("the dropped count is reported", () => {
       turn();
       return heard.some((text) => text.includes("consul.telemetry.dropped:7.000000|c"));
     });
   });
 });
 
-describe("metrics for statsite", () => {
-  it("go over a connection, which is made anew when it breaks", async () => {
+describe("statsite exporter", () => {
+  it("sends over TCP and reconnects after a disconnect", async () => {
     await using scope = new Scope();
-    const { network } = realPlatform(scope, { log: { level: "error", write: () => undefined } });
+    const { network } = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
     const heard: string[] = [];
     let open: Connection | undefined;
     let connections = 0;
@@ -124,27 +124,27 @@ describe("metrics for statsite", () => {
       return { onData: (bytes) => heard.push(bytes.toString()), onClose: () => undefined };
     });
     scope.use(server);
-    const { metrics, turn } = sending(scope, { statsiteAddress: server.address });
+    const { metrics, turn } = createExportedMetrics(scope, { statsiteAddress: server.address });
     metrics.counter("rpc.request", "h").add(1);
-    const come = (text: string): Promise<unknown> =>
-      until(`${text} has come`, () => {
+    const waitForText = (text: string): Promise<unknown> =>
+      until(`${text} arrives`, () => {
         turn();
         return heard.join("").includes(text);
       });
-    await come("consul.rpc.request:1.000000|c\n");
+    await waitForText("consul.rpc.request:1.000000|c\n");
 
     open?.destroy();
-    await until("it is connected again", () => {
+    await until("the exporter reconnects", () => {
       turn();
       return connections > 1;
     });
     metrics.counter("rpc.request", "h").add(5);
 
-    await come("consul.rpc.request:5.000000|c\n");
+    await waitForText("consul.rpc.request:5.000000|c\n");
   });
 });
 
-describe("a filter of metrics", () => {
+describe("MetricFilter", () => {
   const cases: readonly (readonly [passByDefault: boolean, rules: readonly string[], name: string, passes: boolean])[] = [
     [true, [], "consul.raft.apply", true],
     [false, [], "consul.raft.apply", false],
@@ -156,11 +156,11 @@ describe("a filter of metrics", () => {
     [true, ["consul.raft", "", "-"], "consul.raft.apply", true],
   ];
   for (const [passByDefault, rules, name, passes] of cases)
-    it(`${passes ? "passes" : "stops"} ${name} by ${JSON.stringify(rules)}, ${passByDefault ? "else passing" : "else stopping"}`, () =>
+    it(`${passes ? "allows" : "blocks"} ${name} with rules ${JSON.stringify(rules)} and default ${passByDefault ? "allow" : "block"}`, () =>
       assert.equal(new MetricFilter({ passByDefault, rules }).passes([name]), passes));
 
-  it("takes series out of both outputs and brings them back", async () => {
-    const metrics = new RealMetrics({ clock: new HandClock(), prefix: "consul", hostName: "vm" });
+  it("removes series from both outputs and restores them when the filter changes", async () => {
+    const metrics = new RealMetrics({ clock: new ManualClock(), prefix: "consul", hostName: "vm" });
     metrics.counter("raft.apply", "h").add(1);
     metrics.gauge("raft.last_index", "h").set(7);
     const shown = async (): Promise<readonly unknown[]> => {

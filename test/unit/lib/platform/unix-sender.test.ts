@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { after, describe, it } from "node:test";
 import type { Logger } from "../../../../src/lib/platform/index.ts";
-import { systemCalls } from "../../../../src/lib/platform/system-calls.ts";
+import { loadSystemCalls } from "../../../../src/lib/platform/system-calls.ts";
 import { UnixSender } from "../../../../src/lib/platform/telemetry/unix-sender.ts";
 import { cannotRun } from "../../../support/missing.ts";
-import { removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { removeDirectory, createTempDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 
 const RECEIVER = `
@@ -19,16 +19,16 @@ print("ready", flush=True)
 while True: print(s.recv(9999).decode().replace("\\n", "|"), flush=True)`;
 
 describe("UnixSender", () => {
-  const folder = scratchFolder("unix-sender");
-  after(() => removeFolder(folder));
+  const folder = createTempDirectory("unix-sender");
+  after(() => removeDirectory(folder));
 
-  it("reaches a receiver as soon as it is there, and tells once that it is not", async (t) => {
-    if ((await systemCalls()) === undefined) return cannotRun(t, "Linux with the package koffi");
+  it("warns once while the receiver is absent, and delivers as soon as it starts", async (t) => {
+    if ((await loadSystemCalls()) === undefined) return cannotRun(t, "Linux with the package koffi");
     const warnings: string[] = [];
     const logger = { warn: (message: string) => void warnings.push(message) } as unknown as Logger;
     const path = join(folder, "dsd.socket");
     await using sender = new UnixSender(path, logger);
-    await until("it has a socket", () => sender.ready);
+    await until("the sender is ready", () => sender.ready);
     assert.deepEqual([sender.send(["a:1|c"]), sender.send(["a:1|c"])], [false, false]);
     assert.equal(warnings.length, 1);
 

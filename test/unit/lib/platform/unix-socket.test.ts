@@ -5,27 +5,27 @@ import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { after, before, describe, it } from "node:test";
 import { listenAtPath } from "../../../../src/lib/platform/index.ts";
-import { RunningProgram, removeFolder, scratchFolder } from "../../../support/processes.ts";
+import { RunningProgram, removeDirectory, createTempDirectory } from "../../../support/processes.ts";
 import { until } from "../../../support/until.ts";
 
 describe("listenAtPath", () => {
-  let folder = "";
+  let directory = "";
   before(() => {
-    folder = scratchFolder("unix");
+    directory = createTempDirectory("unix");
   });
-  after(() => removeFolder(folder));
+  after(() => removeDirectory(directory));
 
   const LISTENER = "require('net').createServer().listen(process.argv[1])";
 
-  it("replaces the socket of a process that was killed, and not one where somebody answers", async () => {
-    const path = join(folder, "socket");
-    const killed = new RunningProgram({ command: process.execPath, args: ["-e", LISTENER, path], logFile: join(folder, "log") });
+  it("replaces the socket of a killed process, but not one that is in use", async () => {
+    const path = join(directory, "socket");
+    const killed = new RunningProgram({ command: process.execPath, args: ["-e", LISTENER, path], logFile: join(directory, "log") });
     const isOpen = () =>
       new Promise<boolean>((resolve) => {
         const probe = connect({ path }, () => resolve(true)).on("error", () => resolve(false));
         probe.unref();
       });
-    await until("somebody listens", isOpen);
+    await until("the child process listens", isOpen);
     await assert.rejects(listenAtPath(createServer(), path), { code: "EADDRINUSE" });
     killed.signal("SIGKILL");
     await killed.exited;
@@ -36,8 +36,8 @@ describe("listenAtPath", () => {
     await once(server, "close");
   });
 
-  it("gives the socket the mode and the owner that are asked for (unix_sockets)", async () => {
-    const path = join(folder, "own");
+  it("applies the configured mode and owner (unix_sockets)", async () => {
+    const path = join(directory, "own");
     const server = createServer();
     const [user, group] = [String(process.getuid?.()), String(process.getgid?.())];
     await listenAtPath(server, path, { user, group, mode: "0600" });
@@ -46,7 +46,7 @@ describe("listenAtPath", () => {
     server.close();
     await assert.rejects(
       listenAtPath(createServer(), path, { user: "", group: "", mode: "rw" }),
-      /invalid unix_sockets.mode "rw": it is no octal number such as 0660/,
+      /invalid unix_sockets.mode "rw": expected an octal number such as 0660/,
     );
     await assert.rejects(listenAtPath(createServer(), path, { user: "", group: "no such group", mode: "" }), /invalid unix_sockets.group: .*no such group/);
   });

@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { encodePart, FrameReader } from "../../../../src/cluster/rpc/frames.ts";
 import { MAX_PARTIAL_MESSAGES } from "../../../../src/cluster/rpc/limits.ts";
 import { ByteCollector, collectBytes } from "../../../../src/lib/util/byte-collector.ts";
-import { projectFiles, textOf } from "../../../architecture/files.ts";
+import { listProjectFiles, readProjectFile } from "../../../architecture/files.ts";
 import { liveBytes, MIB } from "../../../support/memory.ts";
 
 describe("ByteCollector", () => {
@@ -39,12 +39,12 @@ describe("ByteCollector", () => {
   });
 
   it("is used by every module of the agent that collects a body from the network", () => {
-    const agentFiles = projectFiles().filter((path) => /^src\/(?!cli\/|ui\/).*\.ts$/.test(path));
+    const agentFiles = listProjectFiles().filter((path) => /^src\/(?!cli\/|ui\/).*\.ts$/.test(path));
     const readsNetwork = (source: string): boolean => /from "node:(https?|http2|net|tls)"/.test(source);
     const collectsByHand = (source: string): boolean => /\.push\(chunk\b/.test(source) && source.includes("Buffer.concat(");
-    assert.ok(agentFiles.some((path) => readsNetwork(textOf(path))));
+    assert.ok(agentFiles.some((path) => readsNetwork(readProjectFile(path))));
     assert.deepEqual(
-      agentFiles.filter((path) => readsNetwork(textOf(path)) && collectsByHand(textOf(path))),
+      agentFiles.filter((path) => readsNetwork(readProjectFile(path)) && collectsByHand(readProjectFile(path))),
       [],
     );
   });

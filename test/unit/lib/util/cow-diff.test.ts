@@ -1,11 +1,11 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { differences } from "../../../../src/lib/util/cow-diff.ts";
+import { diffTrees } from "../../../../src/lib/util/cow-diff.ts";
 import { CowTree } from "../../../../src/lib/util/cow-tree.ts";
-import { numbers } from "../../../support/numbers.ts";
+import { createSeededRandom } from "../../../support/numbers.ts";
 
-describe("differences", () => {
-  it("finds what was added, changed and removed between two views, in order", () => {
+describe("diffTrees", () => {
+  it("yields added, changed and removed keys in order", () => {
     const tree = new CowTree<{ readonly n: number }>();
     const [a, b, c] = [{ n: 1 }, { n: 2 }, { n: 3 }];
     tree.set("a", a);
@@ -15,19 +15,19 @@ describe("differences", () => {
     tree.set("b", c);
     tree.set("d", a);
     assert.deepEqual(
-      [...differences(before, tree.freeze())],
+      [...diffTrees(before, tree.freeze())],
       [
         { key: "a", before: a, after: undefined },
         { key: "b", before: b, after: c },
         { key: "d", before: undefined, after: a },
       ],
     );
-    assert.deepEqual([...differences(before, before)], []);
+    assert.deepEqual([...diffTrees(before, before)], []);
   });
 
   for (const seed of [1, 2, 3, 4, 5, 6]) {
     it(`agrees with a comparison of all entries, seed=${seed}`, () => {
-      const int = numbers(seed);
+      const int = createSeededRandom(seed);
       const tree = new CowTree<number>();
       for (let at = 0; at < 3000; at++) tree.set(`k${int(20_000)}`, at);
       for (let round = 0; round < 10; round++) {
@@ -42,7 +42,7 @@ describe("differences", () => {
         const now = new Map(after.entries());
         const wanted = [...new Set([...old.keys(), ...now.keys()])].sort().filter((key) => old.get(key) !== now.get(key));
         assert.deepEqual(
-          [...differences(before, after)],
+          [...diffTrees(before, after)],
           wanted.map((key) => ({ key, before: old.get(key), after: now.get(key) })),
         );
       }

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { CowTree, prefixEnd } from "../../../../src/lib/util/cow-tree.ts";
-import { numbers } from "../../../support/numbers.ts";
+import { createSeededRandom } from "../../../support/numbers.ts";
 
 class Model {
   readonly map = new Map<string, number>();
@@ -13,7 +13,7 @@ class Model {
   }
 }
 
-function same(tree: CowTree<number>, model: Model): void {
+function assertMatchesModel(tree: CowTree<number>, model: Model): void {
   assert.equal(tree.size, model.map.size);
   assert.deepEqual(
     [...tree.entries()].map(([key]) => key),
@@ -24,15 +24,15 @@ function same(tree: CowTree<number>, model: Model): void {
 
 describe("CowTree", () => {
   for (let seed = 1; seed <= 20; seed++) {
-    it(`does what a sorted map does, seed=${seed}`, () => {
-      const chance = numbers(seed);
+    it(`behaves like a sorted map, seed=${seed}`, () => {
+      const random = createSeededRandom(seed);
       const tree = new CowTree<number>((weight) => weight);
       const model = new Model();
-      const key = (): string => `${chance(6)}/${chance(seed % 2 === 0 ? 30 : 400)}/${String.fromCharCode(chance(256))}`;
+      const key = (): string => `${random(6)}/${random(seed % 2 === 0 ? 30 : 400)}/${String.fromCharCode(random(256))}`;
 
       for (let step = 1; step <= 6_000; step++) {
         const k = key();
-        const dice = chance(100);
+        const dice = random(100);
         if (dice < (step % 2_000 < 1_200 ? 70 : 20)) {
           assert.equal(tree.set(k, step), model.map.get(k));
           model.map.set(k, step);
@@ -40,14 +40,14 @@ describe("CowTree", () => {
           assert.equal(tree.delete(k), model.map.get(k));
           model.map.delete(k);
         } else if (dice === 98) {
-          const prefix = k.slice(0, 1 + chance(4));
+          const prefix = k.slice(0, 1 + random(4));
           const gone = model.keys(prefix);
           for (const each of gone) model.map.delete(each);
           assert.equal(tree.deletePrefix(prefix), gone.length);
         }
-        if (step % 500 === 0) same(tree, model);
+        if (step % 500 === 0) assertMatchesModel(tree, model);
         if (step % 50 === 0) {
-          const prefix = k.slice(0, chance(5));
+          const prefix = k.slice(0, random(5));
           assert.equal(tree.maxUnder(prefix), model.max(prefix));
           assert.equal(
             tree.ceiling(k),
@@ -67,21 +67,21 @@ describe("CowTree", () => {
           );
         }
       }
-      same(tree, model);
+      assertMatchesModel(tree, model);
     });
 
-    it(`keeps frozen views and save points as they were, seed=${seed}`, () => {
-      const chance = numbers(seed + 1_000);
+    it(`preserves snapshots and save points across writes, seed=${seed}`, () => {
+      const random = createSeededRandom(seed + 1_000);
       const tree = new CowTree<number>((weight) => weight);
-      for (let i = 0; i < 500; i++) tree.set(`k${chance(1_000)}`, i);
+      for (let i = 0; i < 500; i++) tree.set(`k${random(1_000)}`, i);
       const then = [...tree.entries()];
       const view = tree.freeze();
       const point = tree.save();
 
       for (let i = 0; i < 1_500; i++) {
-        if (chance(3) === 0) tree.set(`k${chance(1_000)}`, i);
-        else tree.delete(`k${chance(1_000)}`);
-        if (i % 300 === 0) tree.deletePrefix(`k${chance(10)}`);
+        if (random(3) === 0) tree.set(`k${random(1_000)}`, i);
+        else tree.delete(`k${random(1_000)}`);
+        if (i % 300 === 0) tree.deletePrefix(`k${random(10)}`);
       }
 
       assert.deepEqual([...view.entries()], then);
@@ -94,7 +94,7 @@ describe("CowTree", () => {
     });
   }
 
-  it("fills its nodes when keys come in order, and can be emptied again", () => {
+  it("supports sorted inserts followed by deleting every key", () => {
     const tree = new CowTree<number>();
     const keys = Array.from({ length: 20_000 }, (_, i) => String(i).padStart(6, "0"));
     for (const [i, key] of keys.entries()) tree.set(key, i);
@@ -109,7 +109,7 @@ describe("CowTree", () => {
     assert.equal(tree.deletePrefix(""), 0);
   });
 
-  it("gives a prefix its end, also where no text is greater", () => {
+  it("computes the upper bound of a prefix, or undefined if there is none", () => {
     assert.equal(prefixEnd("a/"), "a0");
     assert.equal(prefixEnd("a\xff"), "a\u0100");
     assert.equal(prefixEnd("a\uffff"), "b");

@@ -4,7 +4,7 @@ import type { ByteString } from "../../../../src/lib/util/byte-string.ts";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
 import { goQuote, goQuoteBytes } from "../../../../src/lib/util/go-quote.ts";
 
-describe("Go's quoted text (strconv.Quote)", () => {
+describe("goQuote (Go strconv.Quote)", () => {
   for (const [text, quoted] of [
     ["plain/key", '"plain/key"'],
     ['a "b" \\', '"a \\"b\\" \\\\"'],
@@ -13,13 +13,13 @@ describe("Go's quoted text (strconv.Quote)", () => {
     ["\u00a0\u200b\ufeff", '"\\u00a0\\u200b\\ufeff"'],
     ["\ufffd", '"\ufffd"'],
   ] as const) {
-    it(`of ${quoted}`, () => {
+    it(`produces ${quoted}`, () => {
       assert.equal(goQuote(text), quoted);
       assert.equal(goQuoteBytes(utf8ToByteString(text)), quoted);
     });
   }
 
-  it("prints bytes that are no UTF-8 by their numbers", () => {
+  it("escapes invalid UTF-8 bytes in hex", () => {
     assert.equal(goQuoteBytes("a\xff\xc3(\xe2\x82" as ByteString), '"a\\xff\\xc3(\\xe2\\x82"');
     assert.equal(goQuoteBytes("\xed\xa0\x80" as ByteString), '"\\xed\\xa0\\x80"');
   });

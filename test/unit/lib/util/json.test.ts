@@ -22,27 +22,27 @@ describe("writeJson (Go encoding/json)", () => {
   ];
   for (const [value, text] of cases) it(`writes ${text}`, () => assert.equal(writeJson(value), text));
 
-  it("writes bytes that are no UTF-8 as an escape each", () => {
+  it("escapes each invalid UTF-8 byte", () => {
     assert.equal(quoteJsonBytes(bytesToByteString(Uint8Array.of(0x61, 0xff, 0xfe, 0xe2, 0x98, 0x62))), String.raw`"a\ufffd\ufffd\ufffd\ufffdb"`);
     assert.equal(quoteJsonBytes(bytesToByteString(Buffer.from("☃\ufffd<"))), '"☃\ufffd\\u003c"');
   });
 
-  it("keeps a DEL as it is, unlike other control characters", () => assert.equal(quoteJson("\u007f\u0001"), '"\u007f\\u0001"'));
+  it("does not escape DEL, unlike other control characters", () => assert.equal(quoteJson("\u007f\u0001"), '"\u007f\\u0001"'));
 });
 
 describe("indentJson (Go json.Indent)", () => {
-  it("indents by four, keeps empty lists and objects together", () => {
+  it("indents by four spaces and keeps empty arrays and objects on one line", () => {
     assert.equal(
       indentJson('{"a":[1,{"b":"x,{y}:\\"z"}],"c":[],"d":{}}'),
       '{\n    "a": [\n        1,\n        {\n            "b": "x,{y}:\\"z"\n        }\n    ],\n    "c": [],\n    "d": {}\n}',
     );
   });
 
-  it("leaves bare values alone", () => assert.equal(indentJson('"a:b"'), '"a:b"'));
+  it("leaves scalar values unchanged", () => assert.equal(indentJson('"a:b"'), '"a:b"'));
 });
 
 describe("parseJson (Go json.Decoder)", () => {
-  it("keeps whole numbers beyond 2^53", () => {
+  it("preserves integers beyond 2^53", () => {
     assert.deepEqual(parseJson("[18446744073709551615,-9007199254740993,9007199254740991,1.5,1e3]"), [
       18446744073709551615n,
       -9007199254740993n,
@@ -52,7 +52,7 @@ describe("parseJson (Go json.Decoder)", () => {
     ]);
   });
 
-  it("takes the last of members with one name, and any name", () => {
+  it("uses the last duplicate key and allows __proto__ as a key", () => {
     const value = parseJson('{"a":1,"a":2,"__proto__":3}');
     assert.deepEqual(Object.entries(value as object), [
       ["a", 2],
@@ -60,13 +60,13 @@ describe("parseJson (Go json.Decoder)", () => {
     ]);
   });
 
-  it("undoes escapes and mends lone surrogates", () => {
+  it("decodes escapes and replaces lone surrogates", () => {
     assert.equal(parseJson(String.raw`"\u00e9\n\/\ud83c\udf6f\ud800x"`), "é\n/🍯\ufffdx");
   });
 
-  it("does not look behind the first value", () => assert.deepEqual(parseJson(" [] trailing"), []));
+  it("ignores text after the first value", () => assert.deepEqual(parseJson(" [] trailing"), []));
 
-  const faults: readonly (readonly [string, string])[] = [
+  const errorCases: readonly (readonly [string, string])[] = [
     ["", "EOF"],
     ["  ", "EOF"],
     ['{"a":', "unexpected EOF"],
@@ -85,16 +85,16 @@ describe("parseJson (Go json.Decoder)", () => {
     ["-1e999", "json: cannot unmarshal number -1e999 into Go value of type float64"],
     ["\ufeff{}", "invalid character 'ï' looking for beginning of value"],
   ];
-  for (const [text, message] of faults)
-    it(`says of ${JSON.stringify(text)}: ${message}`, () => assert.throws(() => parseJson(text), { name: "JsonSyntaxError", message }));
+  for (const [text, message] of errorCases)
+    it(`rejects ${JSON.stringify(text)} with: ${message}`, () => assert.throws(() => parseJson(text), { name: "JsonSyntaxError", message }));
 
-  it("refuses a number that would cost it its time", () =>
+  it("rejects an integer with too many digits", () =>
     assert.throws(() => parseJson(`[${"9".repeat(2_000_000)}]`), /cannot unmarshal a number of 2000000 digits/));
-  it("refuses what would cost it its stack", () => assert.throws(() => parseJson("[".repeat(5_000)), /exceeded max depth/));
+  it("rejects input that is nested too deeply", () => assert.throws(() => parseJson("[".repeat(5_000)), /exceeded max depth/));
 });
 
 describe("parseWholeJson (Go json.Unmarshal)", () => {
-  it("wants nothing behind the value", () => {
+  it("rejects trailing text and empty input", () => {
     assert.deepEqual(parseWholeJson(" {} "), Object.create(null));
     assert.throws(() => parseWholeJson("{} x"), { message: "invalid character 'x' after top-level value" });
     assert.throws(() => parseWholeJson(""), { message: "unexpected end of JSON input" });

@@ -1,43 +1,43 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { after, Later, promised } from "../../../../src/lib/util/later.ts";
+import { mapWhenReady, Later, toAwaitable } from "../../../../src/lib/util/later.ts";
 
-describe("A later value", () => {
-  it("comes in the call that settles it, or in the one that waits when it is there, and once only", () => {
+describe("Later", () => {
+  it("delivers its value synchronously and only once, whether settled before or after subscribing", () => {
     for (const early of [true, false]) {
       const later = new Later<number>();
-      const heard: unknown[] = [];
-      const bring = (): void => {
+      const results: unknown[] = [];
+      const settleRepeatedly = (): void => {
         later.settle(1);
         later.settle(2);
         later.fail(new Error("too late"));
       };
-      if (early) bring();
+      if (early) settleRepeatedly();
       later.on(
-        (value) => heard.push(value),
-        (error) => heard.push(error),
+        (value) => results.push(value),
+        (error) => results.push(error),
       );
-      if (!early) bring();
-      assert.deepEqual(heard, [1]);
+      if (!early) settleRepeatedly();
+      assert.deepEqual(results, [1]);
     }
   });
 
-  it("fails in the same way", () => {
+  it("delivers a failure synchronously through map", () => {
     const later = new Later<number>();
-    const heard: unknown[] = [];
+    const results: unknown[] = [];
     later
       .map((value) => value + 1)
       .on(
         () => assert.fail(),
-        (error) => heard.push(error),
+        (error) => results.push(error),
       );
     later.fail("why");
-    assert.deepEqual(heard, ["why"]);
+    assert.deepEqual(results, ["why"]);
   });
 
-  it("is mapped, and a mapping that throws is its failure", () => {
+  it("fails when a map callback throws", () => {
     const later = new Later<number>();
-    const heard: unknown[] = [];
+    const results: unknown[] = [];
     later
       .map((value) => {
         if (value === 1) throw new RangeError("one");
@@ -45,18 +45,18 @@ describe("A later value", () => {
       })
       .on(
         () => assert.fail(),
-        (error) => heard.push(error),
+        (error) => results.push(error),
       );
     later.settle(1);
-    assert.ok(heard[0] instanceof RangeError);
+    assert.ok(results[0] instanceof RangeError);
   });
 
-  it("can be had as a promise", async () => {
+  it("converts to a promise", async () => {
     const later = new Later<number>();
-    const promise = promised(after(later, (value) => value * 2));
+    const promise = toAwaitable(mapWhenReady(later, (value) => value * 2));
     later.settle(21);
     assert.equal(await promise, 42);
-    assert.equal(await promised(after(Promise.resolve(1), String)), "1");
-    assert.equal(after(1, String), "1");
+    assert.equal(await toAwaitable(mapWhenReady(Promise.resolve(1), String)), "1");
+    assert.equal(mapWhenReady(1, String), "1");
   });
 });

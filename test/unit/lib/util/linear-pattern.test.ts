@@ -18,7 +18,7 @@ const GROUPS: readonly (readonly [string, string])[] = [
   ["(z)", "q"],
 ];
 
-// pattern, texts that hold a match, texts that do not
+// pattern, matching texts, non-matching texts
 const CASES: readonly (readonly [string, readonly string[], readonly string[]])[] = [
   ["", ["", "a"], []],
   ["abc", ["abc", "xabcx"], ["ab", "acb"]],
@@ -75,27 +75,27 @@ describe("LinearPattern (Go's regexp syntax)", () => {
     });
   }
 
-  it("refuses what Go refuses, and what is beyond the bounds", () => {
+  it("rejects patterns that are invalid in Go or exceed the limits", () => {
     for (const pattern of BROKEN) assert.equal(LinearPattern.parse(pattern), undefined, pattern);
   });
 
   for (const [pattern, text] of GROUPS) {
-    it(`gives the groups of ${pattern} in ${text} as a backtracking search finds them`, () => {
+    it(`captures the same groups as RegExp for ${pattern} in ${text}`, () => {
       const expected = new RegExp(pattern.replace("?P<", "?<"), "u").exec(text);
 
       assert.deepEqual(LinearPattern.parse(pattern)?.exec(text), expected === null ? undefined : [...expected]);
     });
   }
 
-  it("refuses what would be compiled for long, at once", () => {
+  it("quickly rejects patterns that would be slow to compile", () => {
     const began = performance.now();
     for (const pattern of ["(?:(?:a{0,31}){0,31}){5}{2}", "(a{0,100}b{0,100}){0,9}".repeat(50), "x|".repeat(100_000), "[".repeat(100_000), "(".repeat(100_000)])
-      assert.match(LinearPattern.fault(pattern) ?? "", /^error parsing regexp: /);
+      assert.match(LinearPattern.validate(pattern) ?? "", /^error parsing regexp: /);
     assert.ok(performance.now() - began < 10_000);
-    assert.equal(LinearPattern.fault("^[a-z]{1,63}(\\.[a-z]{1,63}){1,4}$"), undefined);
+    assert.equal(LinearPattern.validate("^[a-z]{1,63}(\\.[a-z]{1,63}){1,4}$"), undefined);
   });
 
-  it("takes no more than pattern times text, where backtracking would take for ever", () => {
+  it("matches in linear time where backtracking would be exponential", () => {
     const began = performance.now();
     assert.equal(LinearPattern.parse("^(a+)+(a|aa)+(a|a)*$")?.test(`${"a".repeat(2000)}b`), false);
     assert.equal(LinearPattern.parse("(x+x+)+y")?.test("x".repeat(2000)), false);

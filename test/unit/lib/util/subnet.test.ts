@@ -6,7 +6,7 @@ import { containsAddress, matchesAnySubnet, parseCidr, parseCidrs } from "../../
 const CIDRS = ["0.0.0.0/0", "10.1.2.3/8", "10.0.0.1/32", "::/0", "::1/128", "fe80::/10", "::ffff:0:0/96", "::ffff:10.0.0.0/104"];
 const ADDRESSES = ["10.0.0.1", "10.255.255.255", "11.0.0.0", "::1", "::2", "FE80::1", "fe80::1%eth0", "::ffff:10.0.0.1", "::ffff:b00:1", "::10.0.0.1"];
 
-function familyOf(address: string): "ipv4" | "ipv6" {
+function getFamily(address: string): "ipv4" | "ipv6" {
   return isIP(address) === 4 ? "ipv4" : "ipv6";
 }
 
@@ -15,10 +15,10 @@ describe("subnets", () => {
     for (const cidr of CIDRS) {
       const [network = "", bits] = cidr.split("/");
       const list = new BlockList();
-      list.addSubnet(network, Number(bits), familyOf(network));
+      list.addSubnet(network, Number(bits), getFamily(network));
       for (const address of ADDRESSES) {
-        const expected = list.check(address, familyOf(address));
-        const isSameFamily = familyOf(address) === familyOf(network);
+        const expected = list.check(address, getFamily(address));
+        const isSameFamily = getFamily(address) === getFamily(network);
         assert.equal(matchesAnySubnet(parseCidrs([cidr]), address), expected, `${address} in ${cidr}`);
         assert.equal(containsAddress(parseCidr(cidr), address), expected && isSameFamily, `${address} in ${cidr}`);
       }

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { fillTemplate } from "../../../../src/lib/template/run.ts";
+import { executeTemplate } from "../../../../src/lib/template/run.ts";
 import { parseTemplate } from "../../../../src/lib/template/syntax.ts";
 import type { TemplateValue } from "../../../../src/lib/template/values.ts";
 
@@ -16,7 +16,7 @@ const DATA: TemplateValue = {
   None: [],
   On: true,
 };
-const fill = (text: string): string => fillTemplate(parseTemplate("t", text), DATA);
+const render = (text: string): string => executeTemplate(parseTemplate("t", text), DATA);
 
 describe("templates (Go text/template)", () => {
   const cases: readonly (readonly [template: string, text: string])[] = [
@@ -36,9 +36,9 @@ describe("templates (Go text/template)", () => {
     ["{{println 1 2}}", "1 2\n"],
     ["{{and .On .None}} {{or .None .Ports}}", "[] [80 443]"],
   ];
-  for (const [template, text] of cases) it(`fill in ${template}`, () => assert.equal(fill(template), text));
+  for (const [template, text] of cases) it(`renders ${template}`, () => assert.equal(render(template), text));
 
-  const faults: readonly (readonly [template: string, message: string])[] = [
+  const errorCases: readonly (readonly [template: string, message: string])[] = [
     ["{{.Service.Labels.c}}", 'template: t:1:10: executing "t" at <.Service.Labels.c>: map has no entry for key "c"'],
     ["\n{{.Nope}}", `template: t:2:2: executing "t" at <.Nope>: can't evaluate field Nope in type struct`],
     ["{{.On", "template: t:1: unclosed action"],
@@ -48,5 +48,5 @@ describe("templates (Go text/template)", () => {
     ["{{index .Ports 2}}", 'template: t:1:2: executing "t" at <index>: error calling index: index out of range: 2'],
     ["{{(1}}", "template: t:1: unclosed left paren"],
   ];
-  for (const [template, message] of faults) it(`say what is wrong with ${JSON.stringify(template)}`, () => assert.throws(() => fill(template), { message }));
+  for (const [template, message] of errorCases) it(`reports Go's error for ${JSON.stringify(template)}`, () => assert.throws(() => render(template), { message }));
 });

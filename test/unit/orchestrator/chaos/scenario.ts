@@ -52,7 +52,7 @@ export async function runChaosScenario(seed: number, { restless = false, ...opti
   let violation: string | undefined;
   const check = (): void => {
     violation ??= invariants.findViolation(swarm.view, touched) ?? slots.check(swarm.view, swarm.nodes.values());
-    if (restless && !calm) swarm.lead();
+    if (restless && !calm) swarm.electLeader();
   };
   const run = (ms: number): Promise<void> => swarm.run(ms, check);
   await run(3_000);
@@ -91,7 +91,7 @@ function applyRandomEvent(swarm: FakeSwarm, random: Random, touched: Set<string>
     [node, () => failNode(swarm, node, false)],
     [node, () => stopAgent(swarm, node)],
     [node, () => heal(swarm, node)],
-    ["", () => swarm.lead()],
+    ["", () => swarm.electLeader()],
   ];
   const [what, act] = acts[random.int(acts.length)] ?? ["", () => undefined];
   if (what !== "") touched.add(what);

@@ -1,13 +1,13 @@
 import type { Platform } from "../../../../src/lib/platform/index.ts";
 import { asNodeId } from "../../../../src/lib/util/ids.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import type { NodeRow, ServiceRow, ServiceSpec, SwarmChange, SwarmWritten, TaskRow } from "../../../../src/model/index.ts";
+import type { NodeRow, ServiceRow, ServiceSpec, SwarmChange, SwarmWriteResult, TaskRow } from "../../../../src/model/index.ts";
 import { Controllers } from "../../../../src/orchestrator/controllers.ts";
 import { type RevisionContext, reviseService, rollBackService, withoutTimes } from "../../../../src/orchestrator/plan/index.ts";
 import { Reports } from "../../../../src/orchestrator/reports.ts";
 import type { OrchestratorContext } from "../../../../src/server/index.ts";
 import { encodeCommand, StateStore, type SwarmView, WatchSet } from "../../../../src/server/state/index.ts";
-import { HandClock } from "../../../support/hand-clock.ts";
+import { ManualClock } from "../../../support/hand-clock.ts";
 import { type Behaviour, FakeNode } from "./fake-node.ts";
 
 type Member = ReturnType<OrchestratorContext["members"]>[number];
@@ -25,7 +25,7 @@ export interface FakeSwarmOptions {
 /** Runs the controllers against an in-memory store, with fake nodes and a manual clock. */
 export class FakeSwarm implements AsyncDisposable {
   readonly store = new StateStore({ pause: async () => undefined });
-  readonly clock = new HandClock();
+  readonly clock = new ManualClock();
   readonly nodes = new Map<string, FakeNode>();
   /** Agents that have stopped responding to the leader but that gossip still considers alive. */
   readonly silent = new Set<string>();
@@ -48,7 +48,7 @@ export class FakeSwarm implements AsyncDisposable {
     this.#tamper = tamper;
     this.context = this.#createContext();
     this.#reports = new Reports(this.context);
-    this.lead();
+    this.electLeader();
   }
 
   get view(): SwarmView {
@@ -56,7 +56,7 @@ export class FakeSwarm implements AsyncDisposable {
   }
 
   /** Simulates a leader change. */
-  lead(): void {
+  electLeader(): void {
     void this.#term?.[Symbol.asyncDispose]();
     this.#term = new Scope((_name, error) => {
       throw error;
@@ -184,21 +184,21 @@ export class FakeSwarm implements AsyncDisposable {
     return this.tasks(service).filter(({ id, nodeId, desiredState }) => desiredState === "running" && this.nodes.get(nodeId)?.running.includes(id) === true);
   }
 
-  write(changes: readonly SwarmChange[], whole = false): SwarmWritten {
+  write(changes: readonly SwarmChange[], whole = false): SwarmWriteResult {
     return this.#apply(encodeCommand({ type: "swarm.write", body: { changes, whole, at: this.clock.wall() } }));
   }
 
-  #apply(command: Uint8Array): SwarmWritten {
+  #apply(command: Uint8Array): SwarmWriteResult {
     this.#index += 1;
     const result = this.store.apply(this.#index, command);
     this.store.applied(this.#index);
-    return (result as { readonly value: SwarmWritten }).value;
+    return (result as { readonly value: SwarmWriteResult }).value;
   }
 
   /** Advances the simulation by `ms`. */
   async run(ms: number, each?: () => void): Promise<void> {
     for (const end = this.clock.wall() + ms; this.clock.wall() < end; ) {
-      this.clock.turn(this.clock.wall() + STEP_MS);
+      this.clock.advanceTo(this.clock.wall() + STEP_MS);
       await settle();
       for (const node of this.nodes.values()) await this.#stepNode(node);
       await settle();

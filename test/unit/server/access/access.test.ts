@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
-import { type AclRows, type ChangeOf, MANAGEMENT_POLICY_ID, type RequestOf } from "../../../../src/model/index.ts";
+import { type AclRows, type ChangeOf, MANAGEMENT_POLICY_ID, type MethodRequest } from "../../../../src/model/index.ts";
 import { Access } from "../../../../src/server/access/access.ts";
 import type { AccessSettings } from "../../../../src/server/access/tokens.ts";
 import { findOrphanedNodeTokens } from "../../../../src/server/endpoints/node-tokens.ts";
@@ -47,7 +47,7 @@ class Fixture {
   }
 
   get(name: string, token: string): string | undefined {
-    const request: RequestOf<"KV.Get"> = { key: key(name), options: { ...READ, token } };
+    const request: MethodRequest<"KV.Get"> = { key: key(name), options: { ...READ, token } };
     return this.access.guard("KV.Get", request, (watch) => this.state.kv.get(request.key, watch))().value?.value;
   }
 
@@ -62,15 +62,15 @@ const unknown = { code: "permission-denied", message: "ACL not found" };
 
 describe("server ACL enforcement", () => {
   it("reveals join tokens and the unlock key only with operator:write", async () => {
-    const to = new Fixture();
+    const fixture = new Fixture();
     for (const access of ["read", "write"]) {
-      to.policy(access, `operator = "${access}"`);
-      to.token(access, { policies: [{ id: access }] });
+      fixture.policy(access, `operator = "${access}"`);
+      fixture.token(access, { policies: [{ id: access }] });
     }
     const body = { ID: "s", JoinTokens: { Worker: "SWMTKN-w", Manager: "SWMTKN-m" } };
     const sendRequest = (path: string, token: string) => {
       const request = { method: "GET", path, query: "", version: "1.41", body: undefined, node: "", registryAuth: "" };
-      return to.access.call("Swarm.Request", { request, options: { ...WRITE, token } }, () => ({ status: 200, body }));
+      return fixture.access.call("Swarm.Request", { request, options: { ...WRITE, token } }, () => ({ status: 200, body }));
     };
     assert.deepEqual(await sendRequest("/swarm", "write"), { status: 200, body });
     assert.deepEqual(await sendRequest("/swarm", "read"), { status: 200, body: { ID: "s", JoinTokens: { Worker: "<hidden>", Manager: "<hidden>" } } });
@@ -79,27 +79,27 @@ describe("server ACL enforcement", () => {
   });
 
   describe("host rule", () => {
-    const to = new Fixture();
-    to.policy("no-host", 'operator = "write" event_prefix "" { policy = "write" } host = "deny"');
-    to.policy("older", 'operator = "write" event_prefix "" { policy = "write" }');
-    for (const name of ["no-host", "older"]) to.token(name, { policies: [{ id: name }] });
+    const fixture = new Fixture();
+    fixture.policy("no-host", 'operator = "write" event_prefix "" { policy = "write" } host = "deny"');
+    fixture.policy("older", 'operator = "write" event_prefix "" { policy = "write" }');
+    for (const name of ["no-host", "older"]) fixture.token(name, { policies: [{ id: name }] });
     const hostDenied = { ...denied, detail: "host: write, token accessor of no-host" };
 
     it("requires the host rule unless the token's policies predate it", () => {
-      assert.throws(() => to.access.checkHost("no-host"), hostDenied);
-      to.access.checkHost("older");
+      assert.throws(() => fixture.access.checkHost("no-host"), hostDenied);
+      fixture.access.checkHost("older");
     });
 
     it("hides the manager join token from a token that is denied the host rule", async () => {
       const request = { method: "GET", path: "/swarm", query: "", version: "1.41", body: undefined, node: "", registryAuth: "" };
       const body = { JoinTokens: { Worker: "w", Manager: "m" } };
-      const response = await to.access.call("Swarm.Request", { request, options: { ...WRITE, token: "no-host" } }, () => ({ status: 200, body }));
+      const response = await fixture.access.call("Swarm.Request", { request, options: { ...WRITE, token: "no-host" } }, () => ({ status: 200, body }));
       assert.deepEqual(response.body, { JoinTokens: { Worker: "w", Manager: "<hidden>" } });
     });
 
     it("requires the host rule for remote exec but not for other events", async () => {
       const fire = (name: string, token: string) =>
-        to.access.call("Event.Fire", { name: `consul:event:${name}`, payload: Buffer.from(""), options: { ...WRITE, token } }, () => undefined);
+        fixture.access.call("Event.Fire", { name: `consul:event:${name}`, payload: Buffer.from(""), options: { ...WRITE, token } }, () => undefined);
       await fire("deploy", "no-host");
       await fire("_rexec", "older");
       await assert.rejects(fire("_rexec", "no-host"), hostDenied);
@@ -134,70 +134,70 @@ describe("server ACL enforcement", () => {
     });
 
   it("applies key rules whose names are not ASCII", () => {
-    const to = new Fixture({ defaultPolicy: "allow" });
-    to.policy("p", 'key_prefix "é/" { policy = "deny" } key "日本" { policy = "deny" }');
-    to.token("t", { policies: [{ id: "p" }] });
-    for (const name of ["é/a", "日本"]) assert.throws(() => to.get(name, "t"), denied, name);
+    const fixture = new Fixture({ defaultPolicy: "allow" });
+    fixture.policy("p", 'key_prefix "é/" { policy = "deny" } key "日本" { policy = "deny" }');
+    fixture.token("t", { policies: [{ id: "p" }] });
+    for (const name of ["é/a", "日本"]) assert.throws(() => fixture.get(name, "t"), denied, name);
   });
 
   it("grants a token the permissions of its policies and roles", async () => {
-    const to = new Fixture();
-    to.apply("kv.write", { verb: "set", key: key("a/1"), value: Buffer.from("one"), flags: 0n });
-    to.policy("reads-a", 'key_prefix "a/" { policy = "read" }');
-    to.policy("writes-b", 'key_prefix "b/" { policy = "write" }');
-    to.acl({ table: "aclRoles", seen: 0, put: { ...GRANTS, id: "r", name: "r", description: "", policies: [{ id: "writes-b" }] } });
-    to.token("secret", { policies: [{ id: "reads-a" }], roles: [{ id: "r" }] });
-    assert.equal(to.get("a/1", "secret"), "one");
-    assert.equal(await to.put("b/x", "secret"), true);
-    await assert.rejects(to.put("a/1", "secret"), denied);
-    assert.throws(() => to.get("c", "secret"), denied);
-    assert.throws(() => to.get("a/1", ""), denied);
-    assert.throws(() => to.get("a/1", "nobody's"), unknown);
+    const fixture = new Fixture();
+    fixture.apply("kv.write", { verb: "set", key: key("a/1"), value: Buffer.from("one"), flags: 0n });
+    fixture.policy("reads-a", 'key_prefix "a/" { policy = "read" }');
+    fixture.policy("writes-b", 'key_prefix "b/" { policy = "write" }');
+    fixture.acl({ table: "aclRoles", seen: 0, put: { ...GRANTS, id: "r", name: "r", description: "", policies: [{ id: "writes-b" }] } });
+    fixture.token("secret", { policies: [{ id: "reads-a" }], roles: [{ id: "r" }] });
+    assert.equal(fixture.get("a/1", "secret"), "one");
+    assert.equal(await fixture.put("b/x", "secret"), true);
+    await assert.rejects(fixture.put("a/1", "secret"), denied);
+    assert.throws(() => fixture.get("c", "secret"), denied);
+    assert.throws(() => fixture.get("a/1", ""), denied);
+    assert.throws(() => fixture.get("a/1", "nobody's"), unknown);
   });
 
   it("applies policy changes immediately and rejects an expired token", () => {
-    const to = new Fixture();
-    to.policy("p", 'key_prefix "" { policy = "read" }');
-    to.token("secret", { policies: [{ id: "p" }], expiresAt: 2000 });
-    assert.equal(to.get("a", "secret"), undefined);
-    to.policy("p", 'key_prefix "" { policy = "deny" }');
-    assert.throws(() => to.get("a", "secret"), denied);
-    to.now = 2000;
-    assert.throws(() => to.get("a", "secret"), unknown);
+    const fixture = new Fixture();
+    fixture.policy("p", 'key_prefix "" { policy = "read" }');
+    fixture.token("secret", { policies: [{ id: "p" }], expiresAt: 2000 });
+    assert.equal(fixture.get("a", "secret"), undefined);
+    fixture.policy("p", 'key_prefix "" { policy = "deny" }');
+    assert.throws(() => fixture.get("a", "secret"), denied);
+    fixture.now = 2000;
+    assert.throws(() => fixture.get("a", "secret"), unknown);
   });
 
   it("ignores a policy that is scoped to another datacenter", () => {
-    const to = new Fixture();
-    to.policy("p", 'key_prefix "" { policy = "read" }', ["dc2"]);
-    to.token("secret", { policies: [{ id: "p" }] });
-    assert.throws(() => to.get("a", "secret"), denied);
+    const fixture = new Fixture();
+    fixture.policy("p", 'key_prefix "" { policy = "read" }', ["dc2"]);
+    fixture.token("secret", { policies: [{ id: "p" }] });
+    assert.throws(() => fixture.get("a", "secret"), denied);
   });
 
   it("filters lists by read access", () => {
-    const to = new Fixture();
-    for (const name of ["a", "b"]) to.apply("kv.write", { verb: "set", key: key(name), value: Buffer.from(name), flags: 0n });
-    to.policy("p", 'key "a" { policy = "read" }');
-    to.token("secret", { policies: [{ id: "p" }] });
+    const fixture = new Fixture();
+    for (const name of ["a", "b"]) fixture.apply("kv.write", { verb: "set", key: key(name), value: Buffer.from(name), flags: 0n });
+    fixture.policy("p", 'key "a" { policy = "read" }');
+    fixture.token("secret", { policies: [{ id: "p" }] });
     const request = { prefix: key(""), separator: key(""), options: { ...READ, token: "secret" } };
-    assert.deepEqual(to.access.guard("KV.Keys", request, (watch) => to.state.kv.keys(key(""), key(""), watch))().value, ["a"]);
+    assert.deepEqual(fixture.access.guard("KV.Keys", request, (watch) => fixture.state.kv.keys(key(""), key(""), watch))().value, ["a"]);
   });
 
   it("lets a service owner re-register an unchanged node but not modify it", async () => {
-    const to = new Fixture();
+    const fixture = new Fixture();
     const service = { ...SERVICE, weights: { passing: 1, warning: 1 }, enableTagOverride: false, proxy: undefined, connect: undefined };
-    to.apply("catalog.register", { ...REGISTRATION, service: undefined, checks: [] });
-    to.policy("p", 'service "web" { policy = "write" }');
-    to.token("secret", { policies: [{ id: "p" }] });
+    fixture.apply("catalog.register", { ...REGISTRATION, service: undefined, checks: [] });
+    fixture.policy("p", 'service "web" { policy = "write" }');
+    fixture.token("secret", { policies: [{ id: "p" }] });
     const register = (address: string): Promise<unknown> => {
       const registration = { ...REGISTRATION, node: { ...REGISTRATION.node, address }, service, checks: [] };
-      return to.access.call("Catalog.Register", { registration, options: { ...WRITE, token: "secret" } }, () => undefined);
+      return fixture.access.call("Catalog.Register", { registration, options: { ...WRITE, token: "secret" } }, () => undefined);
     };
     await register("10.0.0.1");
     await assert.rejects(register("10.0.0.2"), denied);
   });
 
   it("lets a node identity register its node's tasks, and orphans the token when the node is removed", async () => {
-    const to = new Fixture();
+    const fixture = new Fixture();
     const task = {
       id: "t1",
       nodeId: "id1",
@@ -212,12 +212,12 @@ describe("server ACL enforcement", () => {
     };
     const node = { id: "id1", agentName: "n1", agentId: "a1", spec: { Role: "worker", Availability: "active" }, status: { state: "ready", address: "" } };
     const puts = [{ table: "nodes", seen: 0, put: node } as const, { table: "tasks", seen: 0, put: task } as const];
-    to.apply("swarm.write", { changes: puts as unknown as CommandBodies["swarm.write"]["changes"], whole: true, at: 0 });
-    to.apply("catalog.register", { ...REGISTRATION, service: undefined, checks: [] });
-    to.token("secret", { nodeIdentities: [{ nodeName: "n1", datacenter: "dc1" }], swarmNode: "id1" });
+    fixture.apply("swarm.write", { changes: puts as unknown as CommandBodies["swarm.write"]["changes"], whole: true, at: 0 });
+    fixture.apply("catalog.register", { ...REGISTRATION, service: undefined, checks: [] });
+    fixture.token("secret", { nodeIdentities: [{ nodeName: "n1", datacenter: "dc1" }], swarmNode: "id1" });
     const register = (id: string, name: string): Promise<unknown> => {
       const service = { ...SERVICE, id, service: name, weights: { passing: 1, warning: 1 }, enableTagOverride: false, proxy: undefined, connect: undefined };
-      return to.access.call(
+      return fixture.access.call(
         "Catalog.Register",
         { registration: { ...REGISTRATION, service, checks: [] }, options: { ...WRITE, token: "secret" } },
         () => undefined,
@@ -227,19 +227,19 @@ describe("server ACL enforcement", () => {
     await assert.rejects(register("t1", "db"), denied);
     await assert.rejects(register("web", "web"), denied);
 
-    assert.deepEqual(findOrphanedNodeTokens(to.state), []);
-    to.apply("swarm.write", { changes: [{ table: "nodes", seen: undefined, delete: "id1" }], whole: true, at: 0 });
-    assert.equal(findOrphanedNodeTokens(to.state).length, 1);
+    assert.deepEqual(findOrphanedNodeTokens(fixture.state), []);
+    fixture.apply("swarm.write", { changes: [{ table: "nodes", seen: undefined, delete: "id1" }], whole: true, at: 0 });
+    assert.equal(findOrphanedNodeTokens(fixture.state).length, 1);
   });
 
   it("reports the denied writes of a transaction but not its reads", async () => {
-    const to = new Fixture();
-    to.policy("p", 'key "a" { policy = "write" }');
-    to.token("secret", { policies: [{ id: "p" }] });
+    const fixture = new Fixture();
+    fixture.policy("p", 'key "a" { policy = "write" }');
+    fixture.token("secret", { policies: [{ id: "p" }] });
     const write = (name: string) => ({ kind: "kv", op: { verb: "set", key: key(name), value: Buffer.from(""), flags: 0n } }) as const;
     const read = { kind: "kv", op: { verb: "get", key: key("b") } } as const;
-    const apply = (...ops: RequestOf<"Txn.Apply">["ops"]) =>
-      to.access.call("Txn.Apply", { ops, options: { ...WRITE, token: "secret" } }, () => ({ results: [], errors: [] }));
+    const apply = (...ops: MethodRequest<"Txn.Apply">["ops"]) =>
+      fixture.access.call("Txn.Apply", { ops, options: { ...WRITE, token: "secret" } }, () => ({ results: [], errors: [] }));
     assert.deepEqual(await apply(write("a"), read, write("b")), { results: [], errors: [{ opIndex: 2, what: "Permission denied" }] });
     assert.deepEqual((await apply(write("a"), read)).errors, []);
   });

@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { after, before, describe, it } from "node:test";
 import { type RunningNode, startNode } from "../../../../src/daemon/roles/index.ts";
-import { realPlatform } from "../../../../src/lib/platform/index.ts";
+import { createRealPlatform } from "../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
 import { createOrchestrator } from "../../../../src/orchestrator/index.ts";
 import { until } from "../../../support/until.ts";
@@ -35,7 +35,7 @@ describe("a server with ACLs", { timeout: 120_000 }, () => {
     const acl = { enabled: true, defaultPolicy: "deny", enableKeyListPolicy: true, journalValues: false } as const;
     const access = { ...base.access, ...acl, tokens: { ...base.access.tokens, master: ROOT } };
     const config = { ...base, bootstrap: true, access, http: { ...base.http, listen: ["127.0.0.1:0"] } };
-    const platform = realPlatform(scope, { log: { level: "error", write: () => undefined } });
+    const platform = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
     node = scope.use(await startNode({ config, platform, orchestrator: createOrchestrator }));
     await until("the swarm exists", async () => (await call("GET", "engine/swarm", ROOT)).status === 200);
   });

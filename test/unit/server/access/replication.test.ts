@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { realClock } from "../../../../src/lib/platform/clock.ts";
 import { KvorumError } from "../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../src/lib/util/scope.ts";
-import type { AclRows, Backend, ChangeOf, RequestOf } from "../../../../src/model/index.ts";
+import type { AclRows, Backend, ChangeOf, MethodRequest } from "../../../../src/model/index.ts";
 import type { ServerContext } from "../../../../src/server/context.ts";
 import { deletesInPrimary } from "../../../../src/server/endpoints/acl/primary.ts";
 import { readAcl } from "../../../../src/server/endpoints/acl/read.ts";
@@ -34,7 +34,7 @@ describe("AclReplicator", () => {
   it("replicates policies and global tokens from the primary datacenter and preserves local tokens", async () => {
     const primary = storeWith([policy("p"), token("global"), token("theirs", true)]);
     const state = storeWith([token("old"), token("ours", true)]);
-    const call = async (_method: string, request: RequestOf<"Acl.Read">, onCancel: (cancel: () => void) => void): Promise<unknown> => {
+    const call = async (_method: string, request: MethodRequest<"Acl.Read">, onCancel: (cancel: () => void) => void): Promise<unknown> => {
       assert.equal(request.options.token, "replication");
       if (request.options.minIndex > 0) return new Promise((_, reject) => onCancel(() => reject(new KvorumError("unavailable", "Cancelled"))));
       const { index, value } = readAcl(primary, request);

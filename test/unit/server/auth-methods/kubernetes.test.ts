@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { after, before, describe, it } from "node:test";
 import { RealWebClient } from "../../../../src/lib/platform/web-client.ts";
 import { createKubernetesMethod } from "../../../../src/server/auth-methods/kubernetes.ts";
-import { AUTHORITY, PAST_CERT, SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
+import { TEST_CA_CERT, EXPIRED_CERT, SERVER_CERT, SERVER_KEY } from "../../../support/tls.ts";
 
 const REVIEWS: Readonly<Record<string, object>> = {
   pod: { authenticated: true, user: { username: "system:serviceaccount:shop:web", uid: "u1" } },
@@ -23,7 +23,7 @@ describe("Kubernetes auth method", () => {
   });
   before(() => once(server.listen(0, "127.0.0.1"), "listening"));
   after(() => server.close());
-  const login = (token: string, CACert = AUTHORITY): Promise<unknown> =>
+  const login = (token: string, CACert = TEST_CA_CERT): Promise<unknown> =>
     createKubernetesMethod(new RealWebClient()).authenticate(
       { Host: `https://127.0.0.1:${(server.address() as AddressInfo).port}`, CACert, ServiceAccountJWT: "reviewer" },
       token,
@@ -35,6 +35,6 @@ describe("Kubernetes auth method", () => {
 
   it("rejects an unknown token, a regular user and a cluster with an untrusted CA", async () => {
     for (const token of ["unknown", "person"]) await assert.rejects(login(token), /does not know this service account/);
-    await assert.rejects(login("pod", PAST_CERT), /certificate/);
+    await assert.rejects(login("pod", EXPIRED_CERT), /certificate/);
   });
 });

@@ -1,16 +1,16 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { utf8ToByteString } from "../../../../src/lib/util/byte-string.ts";
-import type { Happening, JournalRequest } from "../../../../src/model/index.ts";
+import type { JournalPayload, JournalRequest } from "../../../../src/model/index.ts";
 import { Journal } from "../../../../src/server/event-log/index.ts";
 
 const ALL: JournalRequest = { journal: "", after: 0, limit: 100, kinds: [], key: undefined, values: false, waitMs: 0 };
 const everything = (): boolean => true;
 
-function keyWriteEvent(key: string, index: number, value = "v"): Happening {
+function keyWriteEvent(key: string, index: number, value = "v"): JournalPayload {
   return { kind: "key", key: utf8ToByteString(key), change: "set", index, value: utf8ToByteString(value), before: undefined };
 }
-function createJournal(...events: readonly Happening[]): Journal {
+function createJournal(...events: readonly JournalPayload[]): Journal {
   const journal = new Journal({ id: "j", server: "n", wall: () => 7 });
   for (const what of events) journal.record(what);
   return journal;
@@ -37,7 +37,7 @@ describe("Journal", () => {
 
   it("returns the history of a key with values, including tree deletions", () => {
     const prefix = utf8ToByteString("a/");
-    const treeDeletion: Happening = { kind: "key", key: prefix, change: "delete-tree", index: 3, value: undefined, before: undefined };
+    const treeDeletion: JournalPayload = { kind: "key", key: prefix, change: "delete-tree", index: 3, value: undefined, before: undefined };
     const journal = createJournal(keyWriteEvent("a/b", 1, "one"), keyWriteEvent("a/bc", 2), treeDeletion);
     const events = journal.read({ ...ALL, key: utf8ToByteString("a/b"), values: true }, everything).events;
     assert.deepEqual(
@@ -78,7 +78,7 @@ describe("Journal limits", () => {
 
   it("counts keys and messages towards the byte limit", () => {
     const large = "x".repeat(7 * 1024 * 1024);
-    const deployment: Happening = { kind: "deployment", service: "web", change: "created", message: large };
+    const deployment: JournalPayload = { kind: "deployment", service: "web", change: "created", message: large };
     for (const what of [keyWriteEvent(large, 1), deployment]) assert.equal(createJournal(what, what, what).read(ALL, everything).events.length, 2);
   });
 });

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { HEEDS_NO_REMOVAL, type Registration, type RemovalCutoffs } from "../../../../src/model/index.ts";
+import { IGNORE_REMOVALS_CUTOFF, type Registration, type RemovalCutoffs } from "../../../../src/model/index.ts";
 import { MAX_REMOVALS, REMOVALS_AFTER_EVICTION } from "../../../../src/server/state/limits.ts";
 import { assertDone, check, node, StoreHarness, service } from "./harness.ts";
 
@@ -35,7 +35,7 @@ describe("catalog removal records", () => {
     ["it was registered before the removal", { service: 99, checks: [99, 99] }, "hot", { services: ["web"], checks: [] }],
     ["it was registered at the time of the removal", { service: 100, checks: [100, 100] }, "web,hot,up", NOTHING],
     ["it was registered after the removal", { service: 101, checks: [101, 101] }, "web,hot,up", NOTHING],
-    ["it is explicitly re-registered", { service: HEEDS_NO_REMOVAL, checks: [HEEDS_NO_REMOVAL, 0] }, "web,hot,up", NOTHING],
+    ["it is explicitly re-registered", { service: IGNORE_REMOVALS_CUTOFF, checks: [IGNORE_REMOVALS_CUTOFF, 0] }, "web,hot,up", NOTHING],
   ] as const) {
     it(`decide whether an agent may restore a service when ${title}`, () => {
       const harness = setUp();
@@ -58,7 +58,7 @@ describe("catalog removal records", () => {
   it("block the checks of a removed service and report the service", () => {
     const harness = setUp();
     remove(harness, { serviceId: "web" });
-    assert.deepEqual(sync(harness, CHECK_OF_WEB, { service: HEEDS_NO_REMOVAL, checks: [HEEDS_NO_REMOVAL] }), { services: ["web"], checks: [] });
+    assert.deepEqual(sync(harness, CHECK_OF_WEB, { service: IGNORE_REMOVALS_CUTOFF, checks: [IGNORE_REMOVALS_CUTOFF] }), { services: ["web"], checks: [] });
     assert.equal(listRegistered(harness), "hot");
   });
 
@@ -143,7 +143,7 @@ describe("catalog removal records", () => {
     const harness = setUp();
     remove(harness, { checkId: "hot" });
     const bad = { ...WEB, checks: [...WEB.checks, check("orphan", { serviceId: "nobody" })] };
-    assert.match(String(sync(harness, bad, { service: 0, checks: [0, HEEDS_NO_REMOVAL, 0] })), /Missing service registration/);
+    assert.match(String(sync(harness, bad, { service: 0, checks: [0, IGNORE_REMOVALS_CUTOFF, 0] })), /Missing service registration/);
     assert.deepEqual(sync(harness, WEB, { service: 0, checks: [0, 0] }), { services: [], checks: ["hot"] });
   });
 });

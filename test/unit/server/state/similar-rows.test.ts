@@ -3,7 +3,7 @@ import { describe, it } from "node:test";
 import { decodeMsgpack, encodeMsgpack } from "../../../../src/lib/util/msgpack.ts";
 import { shareEqual } from "../../../../src/lib/util/share-equal.ts";
 import { RowEncoder } from "../../../../src/server/state/objects/row-encoder.ts";
-import { numbers } from "../../../support/numbers.ts";
+import { createSeededRandom } from "../../../support/numbers.ts";
 import { Fixture, task } from "./swarm-fixture.ts";
 
 const NAMES = ["a", "b", "__proto__", "ä"];
@@ -11,7 +11,7 @@ const LEAVES = [undefined, null, 0, 1.5, 2n ** 60n, "", "text", Buffer.of(1), Bu
 
 /** Generates rows that are often equal or differ only in field order. */
 function* rows(seed: number): Generator<object> {
-  const next = numbers(seed);
+  const next = createSeededRandom(seed);
   const fields = (depth: number): object => Object.fromEntries(Array.from({ length: next(4) }, () => [NAMES[next(NAMES.length)], value(depth)]));
   const value = (depth: number): unknown => {
     const kind = depth === 0 ? 0 : next(3);

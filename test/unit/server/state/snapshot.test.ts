@@ -5,7 +5,7 @@ import { inspectSnapshot, StateStore, WatchSet } from "../../../../src/server/st
 import { END_RECORD, HEADER_RECORD, STAGED_RECORD } from "../../../../src/server/state/snapshot-format.ts";
 import { ChunkWriter } from "../../../../src/server/state/snapshot-writer.ts";
 import { Tables } from "../../../../src/server/state/tables/tables.ts";
-import { numbers } from "../../../support/numbers.ts";
+import { createSeededRandom } from "../../../support/numbers.ts";
 import { SAMPLE_AUTOPILOT } from "../../../support/samples.ts";
 import { assertDone, bytes, check, key, node, StoreHarness, service, session } from "./harness.ts";
 
@@ -98,7 +98,7 @@ function reader(chunks: readonly Uint8Array[], randomInt: (below: number) => num
 describe("state snapshots", () => {
   for (let seed = 1; seed <= 15; seed++) {
     it(`restore the state as of the snapshot despite concurrent writes, seed=${seed}`, async () => {
-      const randomInt = numbers(seed);
+      const randomInt = createSeededRandom(seed);
       const bench = new StoreHarness();
       scramble(bench, randomInt, 400);
       const hash = bench.store.stateHash();
@@ -120,19 +120,19 @@ describe("state snapshots", () => {
       await twin.store.restore(reader(chunks, randomInt), { index });
       copy.index = index;
       twin.index = index;
-      scramble(copy, numbers(seed + 100), 300);
-      scramble(twin, numbers(seed + 100), 300);
+      scramble(copy, createSeededRandom(seed + 100), 300);
+      scramble(twin, createSeededRandom(seed + 100), 300);
       assert.equal(copy.store.stateHash(), twin.store.stateHash(), "both restored stores stay identical after further writes");
     });
   }
 
   it("rebuild the same indexes as a replica that never restored", async () => {
     const original = new StoreHarness();
-    scramble(original, numbers(7), 500);
+    scramble(original, createSeededRandom(7), 500);
     const restored = new StoreHarness();
-    await restored.store.restore(reader([...original.store.snapshot().chunks()], numbers(1)), { index: original.index });
+    await restored.store.restore(reader([...original.store.snapshot().chunks()], createSeededRandom(1)), { index: original.index });
     restored.index = original.index;
-    for (const bench of [original, restored]) scramble(bench, numbers(8), 500);
+    for (const bench of [original, restored]) scramble(bench, createSeededRandom(8), 500);
     assert.equal(restored.store.stateHash(), original.store.stateHash());
   });
 
@@ -164,7 +164,7 @@ describe("state snapshots", () => {
         woken += 1;
       });
     }
-    await old.store.restore(reader([...other.store.snapshot().chunks()], numbers(1)), { index: 9 });
+    await old.store.restore(reader([...other.store.snapshot().chunks()], createSeededRandom(1)), { index: 9 });
     assert.equal(woken, 2);
     assert.equal(old.store.kv.get(key("a")).value?.value, "new");
     assert.equal(old.store.lastIndex, 9);
@@ -178,7 +178,7 @@ describe("state snapshots", () => {
 
   it("are rejected when corrupt or truncated, leaving the old state intact", async () => {
     const bench = new StoreHarness();
-    scramble(bench, numbers(3), 200);
+    scramble(bench, createSeededRandom(3), 200);
     const whole = Buffer.concat([...bench.store.snapshot().chunks()]);
     const hash = bench.store.stateHash();
     const newer = encodeRecord(HEADER_RECORD, { format: 99, index: 1 });
@@ -198,7 +198,7 @@ describe("state snapshots", () => {
       ["with an absurd length", Buffer.from([11, 255, 255, 255, 255]), /record of 4294967295 bytes/],
     ];
     for (const [title, garbled, message] of corruptions) {
-      await assert.rejects(bench.store.restore(reader([garbled], numbers(2)), { index: 1_000_000 }), { code: "corrupt", message }, title);
+      await assert.rejects(bench.store.restore(reader([garbled], createSeededRandom(2)), { index: 1_000_000 }), { code: "corrupt", message }, title);
       assert.equal(bench.store.stateHash(), hash, title);
     }
   });
@@ -212,7 +212,7 @@ describe("state snapshots", () => {
         pauses += 1;
       },
     });
-    await copy.restore(reader([...bench.store.snapshot().chunks()], numbers(1)), { index: 3_000 });
+    await copy.restore(reader([...bench.store.snapshot().chunks()], createSeededRandom(1)), { index: 3_000 });
     assert.equal(pauses, 6);
   });
 

@@ -1,4 +1,4 @@
-import type { SwarmChange, SwarmWritten, TaskReport, TaskRow } from "../../../../src/model/index.ts";
+import type { SwarmChange, SwarmWriteResult, TaskReport, TaskRow } from "../../../../src/model/index.ts";
 import { encodeCommand, StateStore } from "../../../../src/server/state/index.ts";
 
 export const pause = async (): Promise<void> => undefined;
@@ -9,19 +9,19 @@ export class Fixture {
   now = 1001;
   #index = 0;
 
-  write(changes: readonly SwarmChange[], whole = false): SwarmWritten {
+  write(changes: readonly SwarmChange[], whole = false): SwarmWriteResult {
     return this.#apply(encodeCommand({ type: "swarm.write", body: { changes, whole, at: this.now + this.#index } }));
   }
 
-  report(...reports: readonly TaskReport[]): SwarmWritten {
+  report(...reports: readonly TaskReport[]): SwarmWriteResult {
     return this.#apply(encodeCommand({ type: "swarm.report", body: { reports, at: this.now + this.#index } }));
   }
 
-  #apply(command: Uint8Array): SwarmWritten {
+  #apply(command: Uint8Array): SwarmWriteResult {
     this.#index += 1;
     const result = this.store.apply(this.#index, command);
     this.store.applied(this.#index);
-    return (result as { readonly value: SwarmWritten }).value;
+    return (result as { readonly value: SwarmWriteResult }).value;
   }
 }
 

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { type SwarmChange, withChanges } from "../../../../src/model/index.ts";
+import { type SwarmChange, applyAssignmentChanges } from "../../../../src/model/index.ts";
 import { StateStore, WatchSet } from "../../../../src/server/state/index.ts";
 import { Fixture, PLACED, pause, secret, type TaskPut, task } from "./swarm-fixture.ts";
 
@@ -87,7 +87,7 @@ describe("the orchestrator's tables", () => {
     const { swarm } = fixture.store;
     fixture.write([task("a", { nodeId: "n1" }), task("b", { nodeId: "n1" }), task("c", { nodeId: "n1" })]);
     const known = swarm.assignments("n1");
-    assert.deepEqual(withChanges(known.value, swarm.assignments("n1", undefined, known.index).value), known.value);
+    assert.deepEqual(applyAssignmentChanges(known.value, swarm.assignments("n1", undefined, known.index).value), known.value);
 
     fixture.report({ taskId: "b", seen: 1, status: { ...PLACED.status, state: "running" } });
     fixture.write([{ table: "tasks", seen: undefined, delete: "c" }, task("d", { nodeId: "n1" })]);
@@ -96,9 +96,9 @@ describe("the orchestrator's tables", () => {
       changes.tasks.map(({ id }) => id),
       ["b", "d"],
     );
-    assert.deepEqual(withChanges(known.value, changes), swarm.assignments("n1").value);
+    assert.deepEqual(applyAssignmentChanges(known.value, changes), swarm.assignments("n1").value);
     // A node with a different base state must request the full assignments.
-    assert.equal(withChanges({ ...known.value, tasks: [] }, changes), undefined);
+    assert.equal(applyAssignmentChanges({ ...known.value, tasks: [] }, changes), undefined);
   });
 
   it("report the members of a node's networks and wake it only when those change", () => {

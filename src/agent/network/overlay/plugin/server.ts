@@ -1,20 +1,22 @@
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import { type Logger, listenAtPath } from "../../../../lib/platform/index.ts";
 import { collectBytes } from "../../../../lib/util/byte-collector.ts";
-import { BadRequestError, messageOf } from "../../../../lib/util/errors.ts";
+import { BadRequestError, getErrorMessage } from "../../../../lib/util/errors.ts";
 import { isJsonObject, type JsonObject } from "../../../../lib/util/json.ts";
 import { parseJson } from "../../../../lib/util/json-parse.ts";
 import { MAX_REQUEST_BYTES } from "../limits.ts";
 
-/** Answers of a plugin, by the name of the call. A rejection's message is what the user reads. */
-export type Calls = Readonly<Record<string, (request: JsonObject) => JsonObject | Promise<JsonObject>>>;
+/** Plugin handlers by method name. If a handler rejects, the user sees the error message. */
+export type PluginHandlers = Readonly<Record<string, (request: JsonObject) => JsonObject | Promise<JsonObject>>>;
 
-/** Serves the calls of a container engine at a unix socket. Rejects with `unavailable`. */
-export async function servePlugin(path: string, calls: Calls, logger: Logger): Promise<AsyncDisposable> {
+/**
+ * Serves Docker plugin requests on a Unix socket. Rejects with `unavailable` if it cannot listen.
+ */
+export async function servePlugin(path: string, calls: PluginHandlers, logger: Logger): Promise<AsyncDisposable> {
   const server = createServer({ requireHostHeader: false, keepAliveTimeout: 0 }, (request, response) => {
-    void answer(request, response);
+    void handle(request, response);
   });
-  const answer = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
+  const handle = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const name = (request.url ?? "").slice(1);
     const call = Object.hasOwn(calls, name) ? calls[name] : undefined;
     const send = (status: number, body: JsonObject): void => {
@@ -22,10 +24,10 @@ export async function servePlugin(path: string, calls: Calls, logger: Logger): P
     };
     if (call === undefined) return send(404, { Err: `${name} is not a call of this plugin` });
     try {
-      send(200, await call(await bodyOf(request)));
+      send(200, await call(await readJsonBody(request)));
     } catch (error) {
-      logger.warn("Cannot do what the engine asks", { call: name, error: messageOf(error) });
-      send(200, refusalOf(messageOf(error)));
+      logger.warn("Failed to handle a Docker plugin request", { call: name, error: getErrorMessage(error) });
+      send(200, buildPluginError(getErrorMessage(error)));
     }
   };
   await listenAtPath(server, path);
@@ -38,12 +40,14 @@ export async function servePlugin(path: string, calls: Calls, logger: Logger): P
   };
 }
 
-/** Network drivers have their refusals in the first member, address drivers in the second. */
-export function refusalOf(why: string): JsonObject {
-  return { Err: why, Error: why };
+/**
+ * Builds an error response. Docker reads `Err` from network drivers and `Error` from IPAM drivers.
+ */
+export function buildPluginError(message: string): JsonObject {
+  return { Err: message, Error: message };
 }
 
-async function bodyOf(request: IncomingMessage): Promise<JsonObject> {
+async function readJsonBody(request: IncomingMessage): Promise<JsonObject> {
   const bytes = await collectBytes(request, MAX_REQUEST_BYTES, () => new BadRequestError("The request is too large"));
   const body = bytes.length === 0 ? {} : parseJson(bytes.toString("utf8"));
   if (!isJsonObject(body)) throw new BadRequestError("The request is not a JSON object");

@@ -4,5 +4,4 @@ import { authMethodRoutes } from "./methods.ts";
 import { policyRoutes, roleRoutes } from "./policies.ts";
 import { tokenRoutes } from "./tokens.ts";
 
-/** Consul api-docs, ACLs. */
 export const aclRoutes: readonly Route[] = [...tokenRoutes, ...policyRoutes, ...roleRoutes, ...authMethodRoutes, ...legacyRoutes];

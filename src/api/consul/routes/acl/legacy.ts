@@ -4,39 +4,39 @@ import { BadRequestError, KvorumError } from "../../../../lib/util/errors.ts";
 import { quoteJson, writeJson } from "../../../../lib/util/json.ts";
 import { type Authorizer, translateRules } from "../../../../model/acl/index.ts";
 import { type AclReplication, type AclWrite, decodeAuthorizations, decodeLegacyToken, writeLegacyToken } from "../../../../model/index.ts";
-import { type Answer, jsonAnswer, metaHeaders, plainAnswer, TRUE } from "../../answer.ts";
+import { type RouteResponse, jsonResponse, metaHeaders, textResponse, TRUE_RESPONSE } from "../../route-response.ts";
 import { decodeBody, jsonBody } from "../../body.ts";
 import type { Call } from "../../call.ts";
 import { badRequest } from "../../errors.ts";
-import { need } from "../../guarded-agent.ts";
-import { ask, READ_PARAMETERS, readAnswer, readOptions, WRITE_PARAMETERS, writeOptions } from "../../reads.ts";
-import { NO_BODY, pathPart, type Route, type RouteContext } from "../../route.ts";
-import { aclRoute, rowsOf } from "./shared.ts";
+import { requirePermission } from "../../guarded-agent.ts";
+import { readBackend, READ_PARAMETERS, withReadErrorHeaders, readOptions, WRITE_PARAMETERS, writeOptions } from "../../reads.ts";
+import { NO_BODY, pathParam, type Route, type RouteContext } from "../../route.ts";
+import { aclRoute, getAclRows } from "./shared.ts";
 
-const ID = pathPart("id", "The token itself");
+const ID = pathParam("id", "The token's secret");
 const BODY = jsonBody("ID, Name, Type, Rules");
 const NO_ID = new BadRequestError("Missing ACL");
-const LISTED = { 200: "A list" };
-const MADE = { 200: "Its ID" };
+const LIST_RESPONSES = { 200: "A list of legacy tokens" };
+const WRITE_RESPONSES = { 200: "The token's ID" };
 
-/** Tokens as they were before Consul 1.4, for old clients; and what a move away from them needs. */
+/** Routes for legacy tokens (before Consul 1.4) and for migrating away from them. */
 export const legacyRoutes: readonly Route[] = [
   aclRoute({
     method: "PUT",
     path: "/v1/acl/create",
-    about: "Make a token of the old kind",
+    about: "Create a legacy token",
     parameters: WRITE_PARAMETERS,
     body: BODY,
-    answers: MADE,
+    answers: WRITE_RESPONSES,
     handle: (call, context) => write(call, context, { kind: "legacy", token: legacyToken(call) }),
   }),
   aclRoute({
     method: "PUT",
     path: "/v1/acl/update",
-    about: "Write a token of the old kind anew",
+    about: "Update a legacy token",
     parameters: WRITE_PARAMETERS,
     body: BODY,
-    answers: { ...MADE, 400: "No ID" },
+    answers: { ...WRITE_RESPONSES, 400: "The ID is missing" },
     handle(call, context) {
       const token = legacyToken(call);
       if (token.id === "") throw new BadRequestError("ACL ID must be set");
@@ -46,115 +46,115 @@ export const legacyRoutes: readonly Route[] = [
   aclRoute({
     method: "PUT",
     path: "/v1/acl/destroy/*id",
-    about: "Remove a token of the old kind",
+    about: "Delete a legacy token",
     parameters: [ID, ...WRITE_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "true", 400: "No ID" },
+    answers: { 200: "true", 400: "The ID is missing" },
     async handle(call, context) {
       if (call.rest === "") throw NO_ID;
       const options = writeOptions(call, context);
       const { value } = await context.backend.call("Acl.Read", { table: "aclTokens", by: "name", of: call.name, options: readOptions(call, context) });
-      for (const { id } of rowsOf(value, "aclTokens")) await context.backend.call("Acl.Delete", { table: "aclTokens", id, options });
-      return TRUE;
+      for (const { id } of getAclRows(value, "aclTokens")) await context.backend.call("Acl.Delete", { table: "aclTokens", id, options });
+      return TRUE_RESPONSE;
     },
   }),
   aclRoute({
     method: "GET",
     path: "/v1/acl/info/*id",
-    about: "Read a token of the old kind; who knows it may",
+    about: "Read a legacy token; knowing its secret is sufficient",
     parameters: [ID, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { ...LISTED, 400: "No ID" },
+    answers: { ...LIST_RESPONSES, 400: "The ID is missing" },
     handle(call, context) {
       if (call.rest === "") throw NO_ID;
-      return listed(() => ask(call, context, "Acl.Self", { options: { ...readOptions(call, context), token: call.name } }));
+      return listLegacyTokens(() => readBackend(call, context, "Acl.Self", { options: { ...readOptions(call, context), token: call.name } }));
     },
   }),
   aclRoute({
     method: "PUT",
     path: "/v1/acl/clone/*id",
-    about: "Copy a token of the old kind",
+    about: "Clone a legacy token",
     parameters: [ID, ...WRITE_PARAMETERS],
     body: NO_BODY,
-    answers: MADE,
+    answers: WRITE_RESPONSES,
     async handle(call, context) {
       if (call.rest === "") throw NO_ID;
       const { value, meta } = await context.backend.call("Acl.Self", { options: { ...readOptions(call, context), token: call.name } });
-      if (rowsOf(value, "aclTokens").length === 0) return plainAnswer(403, "Permission denied", metaHeaders(meta));
+      if (getAclRows(value, "aclTokens").length === 0) return textResponse(403, "Permission denied", metaHeaders(meta));
       const { body } = await write(call, context, { kind: "legacy-clone", secretId: call.name });
-      return jsonAnswer(String(body), metaHeaders(meta));
+      return jsonResponse(String(body), metaHeaders(meta));
     },
   }),
   aclRoute({
     method: "GET",
     path: "/v1/acl/list",
-    about: "List the tokens of the old kind",
+    about: "List legacy tokens",
     parameters: READ_PARAMETERS,
     body: NO_BODY,
-    answers: LISTED,
-    handle: (call, context) => listed(() => ask(call, context, "Acl.Read", { table: "aclTokens", by: "all", of: "", options: readOptions(call, context) })),
+    answers: LIST_RESPONSES,
+    handle: (call, context) => listLegacyTokens(() => readBackend(call, context, "Acl.Read", { table: "aclTokens", by: "all", of: "", options: readOptions(call, context) })),
   }),
   aclRoute({
     method: "GET",
     path: "/v1/acl/replication",
-    about: "Tell how the copy of access control from the primary datacenter fares",
+    about: "Get the status of ACL replication from the primary datacenter",
     parameters: WRITE_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "Enabled and so on" },
-    handle: async (call, context) => jsonAnswer(replicationJson(await context.backend.call("Acl.Replication", { options: writeOptions(call, context) }))),
+    answers: { 200: "The replication status" },
+    handle: async (call, context) => jsonResponse(replicationJson(await context.backend.call("Acl.Replication", { options: writeOptions(call, context) }))),
   }),
   aclRoute({
     method: "POST",
     path: "/v1/acl/rules/translate",
-    about: "Turn rules of the old kind into those of today",
+    about: "Translate legacy rules to the current syntax",
     parameters: [],
-    body: jsonBody("The rules, as they are"),
-    answers: { 200: "The rules", 400: "They cannot be read" },
+    body: jsonBody("The legacy rules as plain text"),
+    answers: { 200: "The translated rules", 400: "The rules are invalid" },
     handle: async (call, { access }) => {
       const may = await access.authorizer(call.token);
-      need(may, may.allowsGlobal("acl", "read"));
-      return translated(call.body.toString("utf8"));
+      requirePermission(may, may.allowsGlobal("acl", "read"));
+      return translateRulesResponse(call.body.toString("utf8"));
     },
   }),
   aclRoute({
     method: "GET",
     path: "/v1/acl/rules/translate/*id",
-    about: "The same for the rules of a token of the old kind",
-    parameters: [pathPart("id", "Its AccessorID"), ...READ_PARAMETERS],
+    about: "Translate a legacy token's rules to the current syntax",
+    parameters: [pathParam("id", "The token's accessor ID"), ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "The rules", 400: "It has none, or they cannot be read" },
+    answers: { 200: "The translated rules", 400: "The token has no legacy rules, or they are invalid" },
     handle(call, context) {
       if (call.rest === "") throw badRequest("Missing token ID");
       const options = readOptions(call, context);
-      return readAnswer(async () => {
-        const { value, meta } = await ask(call, context, "Acl.Read", { table: "aclTokens", by: "id", of: call.name, options });
-        const [token] = rowsOf(value, "aclTokens");
-        if (token === undefined) return plainAnswer(403, "ACL not found", metaHeaders(meta));
+      return withReadErrorHeaders(async () => {
+        const { value, meta } = await readBackend(call, context, "Acl.Read", { table: "aclTokens", by: "id", of: call.name, options });
+        const [token] = getAclRows(value, "aclTokens");
+        if (token === undefined) return textResponse(403, "ACL not found", metaHeaders(meta));
         if (token.legacyRules === "") throw badRequest("No rules to translate");
-        return translated(token.legacyRules);
+        return translateRulesResponse(token.legacyRules);
       });
     },
   }),
   aclRoute({
     method: "POST",
     path: "/v1/internal/acl/authorize",
-    about: "Tell what the token of the request may do",
+    about: "Check the permissions of the request's token",
     parameters: [],
     body: jsonBody("A list of Resource, Segment, Access"),
     answers: { 200: "The same list, each with Allow" },
     async handle(call, context) {
-      const asked = decodeBody(call.body, decodeAuthorizations, "Failed to decode request body: ");
+      const requests = decodeBody(call.body, decodeAuthorizations, "Failed to decode request body: ");
       const may = await context.access.authorizer(call.token);
-      return jsonAnswer(writeJson(asked.map((one) => ({ ...shown(one), Allow: isAllowed(may, one) }))));
+      return jsonResponse(writeJson(requests.map((one) => ({ ...toAuthorizationJson(one), Allow: isAllowed(may, one) }))));
     },
   }),
 ];
 
-type Asked = ReturnType<typeof decodeAuthorizations>[number];
+type AuthorizationRequest = ReturnType<typeof decodeAuthorizations>[number];
 
-const shown = ({ resource, segment, access }: Asked) => ({ Resource: resource, ...(segment === "" ? {} : { Segment: segment }), Access: access });
+const toAuthorizationJson = ({ resource, segment, access }: AuthorizationRequest) => ({ Resource: resource, ...(segment === "" ? {} : { Segment: segment }), Access: access });
 
-function isAllowed(may: Authorizer, { resource, segment, access }: Asked): boolean {
+function isAllowed(may: Authorizer, { resource, segment, access }: AuthorizationRequest): boolean {
   if (access !== "read" && access !== "write" && access !== "list") throw new BadRequestError(`Invalid access level: "${access}"`);
   switch (resource) {
     case "acl":
@@ -195,22 +195,22 @@ function replicationJson({ source, running, indexes, lastSuccess, lastError }: A
 const legacyToken = (call: Call): ReturnType<typeof decodeLegacyToken> =>
   decodeBody(call.body.length === 0 ? Buffer.from("{}") : call.body, decodeLegacyToken, "Request decode failed: ");
 
-async function write(call: Call, context: RouteContext, input: AclWrite): Promise<Answer> {
+async function write(call: Call, context: RouteContext, input: AclWrite): Promise<RouteResponse> {
   const found = await context.backend.call("Acl.Write", { input, options: writeOptions(call, context) });
-  return jsonAnswer(`{"ID":${quoteJson(rowsOf(found, "aclTokens")[0]?.secretId ?? "")}}`);
+  return jsonResponse(`{"ID":${quoteJson(getAclRows(found, "aclTokens")[0]?.secretId ?? "")}}`);
 }
 
-function listed(read: () => ReturnType<typeof ask<"Acl.Read">>): Promise<Answer> {
-  return readAnswer(async () => {
+function listLegacyTokens(read: () => ReturnType<typeof readBackend<"Acl.Read">>): Promise<RouteResponse> {
+  return withReadErrorHeaders(async () => {
     const { value, meta } = await read();
-    const old = rowsOf(value, "aclTokens").filter(({ legacyType }) => legacyType !== "");
-    return jsonAnswer(`[${old.map(writeLegacyToken).join(",")}]`, metaHeaders(meta));
+    const old = getAclRows(value, "aclTokens").filter(({ legacyType }) => legacyType !== "");
+    return jsonResponse(`[${old.map(writeLegacyToken).join(",")}]`, metaHeaders(meta));
   });
 }
 
-function translated(rules: string): Answer {
+function translateRulesResponse(rules: string): RouteResponse {
   try {
-    return plainAnswer(200, translateRules(rules));
+    return textResponse(200, translateRules(rules));
   } catch (error) {
     if (error instanceof KvorumError) throw badRequest(error.message);
     throw error;

@@ -1,50 +1,50 @@
 import { createHash } from "node:crypto";
 import { goJsonTime } from "../../../../lib/platform/index.ts";
 import type { JsonValue } from "../../../../lib/util/json.ts";
-import type { AclFound, AclQuery, AclRows, AclShapes, AclTable, AclWrite, ReadMeta } from "../../../../model/index.ts";
-import { type Answer, emptyAnswer, jsonAnswer, metaHeaders, plainAnswer, TRUE } from "../../answer.ts";
+import type { AclQueryResult, AclQuery, AclRows, AclEncodeContext, AclTable, AclWrite, ReadMeta } from "../../../../model/index.ts";
+import { type RouteResponse, emptyResponse, jsonResponse, metaHeaders, textResponse, TRUE_RESPONSE } from "../../route-response.ts";
 import { decodeBody, jsonBody } from "../../body.ts";
 import type { Call } from "../../call.ts";
 import { badRequest } from "../../errors.ts";
-import { ask, READ_PARAMETERS, readAnswer, readOptions, WRITE_PARAMETERS, writeOptions } from "../../reads.ts";
-import { NO_BODY, type Parameter, pathPart, type Route, type RouteContext } from "../../route.ts";
+import { readBackend, READ_PARAMETERS, withReadErrorHeaders, readOptions, WRITE_PARAMETERS, writeOptions } from "../../reads.ts";
+import { NO_BODY, type Parameter, pathParam, type Route, type RouteContext } from "../../route.ts";
 
-const OFF = "ACL support disabled";
+const ACL_DISABLED = "ACL support disabled";
 
-/** Every endpoint of access control says so where it is off. */
+/** Wraps a route so that it responds with 401 when ACLs are disabled. */
 export function aclRoute(route: Route): Route {
   return {
     ...route,
-    answers: { ...route.answers, 401: OFF, 403: route.answers[403] ?? "The token may not, or there is no such token" },
-    handle: (call, context) => (context.config.accessControl ? route.handle(call, context) : plainAnswer(401, OFF)),
+    answers: { ...route.answers, 401: ACL_DISABLED, 403: route.answers[403] ?? "Permission denied, or the token does not exist" },
+    handle: (call, context) => (context.config.accessControl ? route.handle(call, context) : textResponse(401, ACL_DISABLED)),
   };
 }
 
-/** How rows become JSON. */
-export function shapesOf({ names }: AclFound): AclShapes {
-  return { names, time: goJsonTime, hash: (said) => createHash("sha256").update(said).digest("base64") };
+/** Returns the helpers for serializing ACL rows as JSON. */
+export function getAclJsonHelpers({ names }: AclQueryResult): AclEncodeContext {
+  return { names, time: goJsonTime, hash: (input) => createHash("sha256").update(input).digest("base64") };
 }
 
-/** The rows of a table, each written by `write`. */
-export function rowsOf<T extends AclTable>(found: AclFound, table: T): readonly AclRows[T][] {
+/** Returns the result's rows for one table. */
+export function getAclRows<T extends AclTable>(found: AclQueryResult, table: T): readonly AclRows[T][] {
   return (found.rows as { readonly [K in AclTable]?: readonly AclRows[K][] })[table] ?? [];
 }
 
-export type WriteOne<T extends AclTable> = (row: AclRows[T], shapes: AclShapes) => string;
+export type WriteOne<T extends AclTable> = (row: AclRows[T], shapes: AclEncodeContext) => string;
 
-/** The first row that was written or found. */
-export function written<T extends AclTable>(found: AclFound, table: T, write: WriteOne<T>): Answer {
-  const [row] = rowsOf(found, table);
-  return row === undefined ? emptyAnswer(404) : jsonAnswer(write(row, shapesOf(found)));
+/** Responds with the first row of the result, or with 404 if there is none. */
+export function firstRowResponse<T extends AclTable>(found: AclQueryResult, table: T, write: WriteOne<T>): RouteResponse {
+  const [row] = getAclRows(found, table);
+  return row === undefined ? emptyResponse(404) : jsonResponse(write(row, getAclJsonHelpers(found)));
 }
 
-/** Reads one row; what Consul says where there is none differs from table to table. */
-export function readOne<T extends AclTable>(call: Call, context: RouteContext, asked: AclQuery & { readonly table: T }, how: OneRow<T>): Promise<Answer> {
-  if (asked.of === "") throw badRequest(`Missing ${how.missing}`);
+/** Reads one row. As in Consul, the status for a missing row depends on the table. */
+export function readOne<T extends AclTable>(call: Call, context: RouteContext, query: AclQuery & { readonly table: T }, how: OneRow<T>): Promise<RouteResponse> {
+  if (query.of === "") throw badRequest(`Missing ${how.missing}`);
   const options = readOptions(call, context);
-  return readAnswer(async () => {
-    const { value, meta } = await ask(call, context, "Acl.Read", { ...asked, options });
-    return oneOf(value, meta, how.write, asked.table, how.none);
+  return withReadErrorHeaders(async () => {
+    const { value, meta } = await readBackend(call, context, "Acl.Read", { ...query, options });
+    return singleRowResponse(value, meta, how.write, query.table, how.none);
   });
 }
 interface OneRow<T extends AclTable> {
@@ -53,13 +53,15 @@ interface OneRow<T extends AclTable> {
   readonly missing: string;
 }
 
-export function oneOf<T extends AclTable>(found: AclFound, meta: ReadMeta, write: WriteOne<T>, table: T, none: 403 | 404): Answer {
-  const [row] = rowsOf(found, table);
-  if (row !== undefined) return jsonAnswer(write(row, shapesOf(found)), metaHeaders(meta));
-  return none === 403 ? plainAnswer(403, "ACL not found", metaHeaders(meta)) : emptyAnswer(404);
+export function singleRowResponse<T extends AclTable>(found: AclQueryResult, meta: ReadMeta, write: WriteOne<T>, table: T, none: 403 | 404): RouteResponse {
+  const [row] = getAclRows(found, table);
+  if (row !== undefined) return jsonResponse(write(row, getAclJsonHelpers(found)), metaHeaders(meta));
+  return none === 403 ? textResponse(403, "ACL not found", metaHeaders(meta)) : emptyResponse(404);
 }
 
-/** Lists a table, or what of it names the row that a parameter tells. */
+/**
+ * Creates a route that lists a table, optionally filtered by a linked policy, role or auth method.
+ */
 export function listRoute<T extends AclTable>(
   path: Route["path"],
   about: string,
@@ -73,16 +75,16 @@ export function listRoute<T extends AclTable>(
     about,
     parameters: [...filters.map(({ by, ...parameter }) => parameter), ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "A list" },
+    answers: { 200: "A list of the matching entries" },
     handle(call, context) {
       const options = readOptions(call, context);
       const filter = filters.find(({ name }) => call.query.get(name) !== "");
-      const asked: AclQuery = filter === undefined ? { table, by: "all", of: "" } : { table, by: filter.by, of: call.query.get(filter.name) };
-      return readAnswer(async () => {
-        const { value, meta } = await ask(call, context, "Acl.Read", { ...asked, options });
-        const shapes = shapesOf(value);
-        return jsonAnswer(
-          `[${rowsOf(value, table)
+      const query: AclQuery = filter === undefined ? { table, by: "all", of: "" } : { table, by: filter.by, of: call.query.get(filter.name) };
+      return withReadErrorHeaders(async () => {
+        const { value, meta } = await readBackend(call, context, "Acl.Read", { ...query, options });
+        const shapes = getAclJsonHelpers(value);
+        return jsonResponse(
+          `[${getAclRows(value, table)
             .map((row) => write(row, shapes))
             .join(",")}]`,
           metaHeaders(meta),
@@ -92,38 +94,38 @@ export function listRoute<T extends AclTable>(
   });
 }
 
-/** What the routes of one table have in common. */
-export interface Writing<T extends AclTable, Said> {
+/** Describes how to decode and serialize the rows of one ACL table. */
+export interface AclTableCodec<T extends AclTable, Input> {
   readonly table: T;
-  readonly decode: (body: JsonValue) => Said;
-  /** What stands before Go's words when a body cannot be read. */
-  readonly complaint: string;
+  readonly decode: (body: JsonValue) => Input;
+  /** Prefix of the error message for an invalid body. */
+  readonly errorPrefix: string;
   readonly write: WriteOne<T>;
   readonly fields: string;
 }
 
-/** Reads a body, makes a input of it, and answers with what was written. */
-export function writeRoute<T extends AclTable, Said>(
+/** Creates a route that decodes the body, writes the row and responds with the stored result. */
+export function writeRoute<T extends AclTable, Input>(
   head: Pick<Route, "method" | "path" | "about"> & { readonly parameters?: readonly Parameter[] },
-  writing: Writing<T, Said>,
-  inputOf: (said: Said, call: Call) => AclWrite,
+  codec: AclTableCodec<T, Input>,
+  toAclWrite: (input: Input, call: Call) => AclWrite,
 ): Route {
   return aclRoute({
     ...head,
     parameters: [...(head.parameters ?? []), ...WRITE_PARAMETERS],
-    body: jsonBody(writing.fields),
-    answers: { 200: "What was written", 400: "The body cannot be read", 500: "A field is at fault" },
+    body: jsonBody(codec.fields),
+    answers: { 200: "The created or updated entry", 400: "The request body is invalid", 500: "A field is invalid" },
     async handle(call, context) {
-      const said = decodeAclBody(call, writing.decode, writing.complaint);
-      const found = await context.backend.call("Acl.Write", { input: inputOf(said, call), options: writeOptions(call, context) });
-      return written(found, writing.table, writing.write);
+      const input = decodeAclBody(call, codec.decode, codec.errorPrefix);
+      const found = await context.backend.call("Acl.Write", { input: toAclWrite(input, call), options: writeOptions(call, context) });
+      return firstRowResponse(found, codec.table, codec.write);
     },
   });
 }
 
-export function decodeAclBody<Said>(call: Call, decode: (body: JsonValue) => Said, complaint: string): Said {
-  if (call.body.length === 0) throw badRequest(`${complaint}EOF`);
-  return decodeBody(call.body, decode, `Bad request: ${complaint}`);
+export function decodeAclBody<Input>(call: Call, decode: (body: JsonValue) => Input, errorPrefix: string): Input {
+  if (call.body.length === 0) throw badRequest(`${errorPrefix}EOF`);
+  return decodeBody(call.body, decode, `Bad request: ${errorPrefix}`);
 }
 
 export function deleteRoute(path: Route["path"], about: string, table: AclTable, missing: string): Route {
@@ -131,13 +133,13 @@ export function deleteRoute(path: Route["path"], about: string, table: AclTable,
     method: "DELETE",
     path,
     about,
-    parameters: [pathPart(path.slice(path.indexOf("*") + 1), "Which one"), ...WRITE_PARAMETERS],
+    parameters: [pathParam(path.slice(path.indexOf("*") + 1), "The ID or name of the entry to delete"), ...WRITE_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "true, also where there was none", 500: "It is always there" },
+    answers: { 200: "true, even if the entry did not exist", 500: "Built-in entries cannot be deleted" },
     async handle(call, context) {
       if (call.rest === "") throw badRequest(`Missing ${missing}`);
       await context.backend.call("Acl.Delete", { table, id: call.name, options: writeOptions(call, context) });
-      return TRUE;
+      return TRUE_RESPONSE;
     },
   });
 }

@@ -2,51 +2,50 @@ import { parseTime } from "../../../../lib/platform/index.ts";
 import { type AclTokenInput, decodeToken, writeBootstrapToken, writeToken } from "../../../../model/index.ts";
 import type { Call } from "../../call.ts";
 import { badRequest, MethodNotAllowedError } from "../../errors.ts";
-import { ask, READ_PARAMETERS, readAnswer, readOptions, WRITE_PARAMETERS, writeOptions } from "../../reads.ts";
-import { asked, NO_BODY, pathPart, type Route } from "../../route.ts";
-import { aclRoute, deleteRoute, listRoute, oneOf, readOne, type Writing, writeRoute, written } from "./shared.ts";
+import { readBackend, READ_PARAMETERS, withReadErrorHeaders, readOptions, WRITE_PARAMETERS, writeOptions } from "../../reads.ts";
+import { queryParam, NO_BODY, pathParam, type Route } from "../../route.ts";
+import { aclRoute, deleteRoute, listRoute, singleRowResponse, readOne, type AclTableCodec, writeRoute, firstRowResponse } from "./shared.ts";
 
-const ID = pathPart("id", "Its AccessorID; behind /clone a copy of it is made");
-const writing: Writing<"aclTokens", AclTokenInput> = {
+const ID = pathParam("id", "The token's accessor ID. Append /clone in a PUT request to clone the token");
+const tokenCodec: AclTableCodec<"aclTokens", AclTokenInput> = {
   table: "aclTokens",
   decode: (body) => decodeToken(body, parseTime),
-  complaint: "Token decoding failed: ",
+  errorPrefix: "Token decoding failed: ",
   write: writeToken,
   fields: "AccessorID, SecretID, Description, Policies, Roles, ServiceIdentities, NodeIdentities, Local, ExpirationTime, ExpirationTTL",
 };
 const CLONE = "/clone";
 
-/** Consul api-docs, ACL tokens. */
 export const tokenRoutes: readonly Route[] = [
   aclRoute({
     method: "PUT",
     path: "/v1/acl/bootstrap",
-    about: "Make the first token, which may do everything; once",
+    about: "Create the initial management token; allowed only once",
     parameters: WRITE_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "The token", 403: "There was one; the text names the index with which to allow it again" },
+    answers: { 200: "The token", 403: "ACLs are already bootstrapped; the message contains the reset index" },
     async handle(call, context) {
-      return written(await context.backend.call("Acl.Bootstrap", { options: writeOptions(call, context) }), "aclTokens", writeBootstrapToken);
+      return firstRowResponse(await context.backend.call("Acl.Bootstrap", { options: writeOptions(call, context) }), "aclTokens", writeBootstrapToken);
     },
   }),
   listRoute("/v1/acl/tokens", "List the tokens, without their secrets", "aclTokens", (token, shapes) => writeToken(token, shapes, true), [
-    { ...asked("policy", "text", "Only tokens with this policy, by its ID"), by: "policy" },
-    { ...asked("role", "text", "Only tokens with this role, by its ID"), by: "role" },
-    { ...asked("authmethod", "text", "Only tokens that this auth method made"), by: "method" },
+    { ...queryParam("policy", "text", "Only tokens linked to this policy ID"), by: "policy" },
+    { ...queryParam("role", "text", "Only tokens linked to this role ID"), by: "role" },
+    { ...queryParam("authmethod", "text", "Only tokens created by this auth method"), by: "method" },
   ]),
-  writeRoute({ method: "PUT", path: "/v1/acl/token", about: "Make a token" }, writing, (token) => ({ kind: "token", isNew: true, token })),
+  writeRoute({ method: "PUT", path: "/v1/acl/token", about: "Create a token" }, tokenCodec, (token) => ({ kind: "token", isNew: true, token })),
   aclRoute({
     method: "GET",
     path: "/v1/acl/token/self",
-    about: "Read the token that the request carries",
+    about: "Read the token used for the request",
     parameters: READ_PARAMETERS,
     body: NO_BODY,
-    answers: { 200: "The token", 403: "There is no such token" },
+    answers: { 200: "The token", 403: "The token does not exist" },
     handle(call, context) {
       const options = readOptions(call, context);
-      return readAnswer(async () => {
-        const { value, meta } = await ask(call, context, "Acl.Self", { options });
-        return oneOf(value, meta, writeToken, "aclTokens", 403);
+      return withReadErrorHeaders(async () => {
+        const { value, meta } = await readBackend(call, context, "Acl.Self", { options });
+        return singleRowResponse(value, meta, writeToken, "aclTokens", 403);
       });
     },
   }),
@@ -56,18 +55,18 @@ export const tokenRoutes: readonly Route[] = [
     about: "Read a token",
     parameters: [ID, ...READ_PARAMETERS],
     body: NO_BODY,
-    answers: { 200: "The token", 403: "There is no such token, or the one that asks may not" },
+    answers: { 200: "The token", 403: "The token does not exist, or permission is denied" },
     handle(call, context) {
       if (isClone(call)) throw new MethodNotAllowedError(call.method, "PUT");
       return readOne(call, context, { table: "aclTokens", by: "id", of: call.name }, { write: writeToken, none: 403, missing: "token ID" });
     },
   }),
-  writeRoute({ method: "PUT", path: "/v1/acl/token/*id", about: "Write a token anew, or copy it", parameters: [ID] }, writing, (token, call) => {
+  writeRoute({ method: "PUT", path: "/v1/acl/token/*id", about: "Update or clone a token", parameters: [ID] }, tokenCodec, (token, call) => {
     if (isClone(call)) return { kind: "token-clone", accessorId: call.name.slice(0, -CLONE.length), description: token.description };
     if (token.accessorId !== "" && token.accessorId !== call.name) throw badRequest("Token Accessor ID in URL and payload do not match");
     return { kind: "token", isNew: false, token: { ...token, accessorId: call.name } };
   }),
-  deleteRoute("/v1/acl/token/*id", "Remove a token", "aclTokens", "token ID"),
+  deleteRoute("/v1/acl/token/*id", "Delete a token", "aclTokens", "token ID"),
 ];
 
 function isClone(call: Call): boolean {

@@ -1,6 +1,6 @@
 import { isIP } from "node:net";
 
-/** Names in small letters, and their addresses in the order of the file. hosts(5). */
+/** Maps lowercase host names to their addresses, in file order (hosts(5)). */
 export type HostsFile = ReadonlyMap<string, readonly string[]>;
 
 export function parseHosts(text: string): HostsFile {

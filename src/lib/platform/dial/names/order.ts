@@ -2,7 +2,7 @@ import { isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
 import { containsAddress, parseCidr } from "../../../util/subnet.ts";
 
-/** RFC 6724, section 2.1: kinds of addresses, which is used first, and what goes together with what. */
+/** The address policy table of RFC 6724, section 2.1. */
 const KINDS = [
   { prefix: parseCidr("::1/128"), precedence: 50 },
   { prefix: parseCidr("fe80::/10"), precedence: 1 },
@@ -15,22 +15,25 @@ const IPV4 = { precedence: 35 };
 
 type Kind = (typeof KINDS)[number] | typeof IPV4;
 
-function kindOf(address: string): Kind {
+function classifyAddress(address: string): Kind {
   if (!isIPv6(address)) return IPV4;
   return KINDS.find(({ prefix }) => containsAddress(prefix, address)) ?? IPV4;
 }
 
-/** Puts first what this machine can speak to: addresses of kinds that it has itself, of those the most usual ones. RFC 6724, section 6, rules 1, 5 and 6. */
-export function inOrder(addresses: readonly string[], own: () => readonly string[] = ownAddresses): readonly string[] {
+/**
+ * Sorts addresses by precedence, preferring the address classes that this host has itself (RFC
+ * 6724, section 6, rules 1, 5 and 6).
+ */
+export function sortByPreference(addresses: readonly string[], own: () => readonly string[] = listLocalAddresses): readonly string[] {
   if (!addresses.some((address) => isIPv6(address)) || addresses.every((address) => isIPv6(address))) return addresses;
-  const spoken = new Set(own().map(kindOf));
+  const localKinds = new Set(own().map(classifyAddress));
   const rank = (address: string): number => {
-    const kind = kindOf(address);
-    return (kind === IPV4 || spoken.has(kind) ? 100 : 0) + kind.precedence;
+    const kind = classifyAddress(address);
+    return (kind === IPV4 || localKinds.has(kind) ? 100 : 0) + kind.precedence;
   };
   return addresses.toSorted((a, b) => rank(b) - rank(a));
 }
 
-function ownAddresses(): readonly string[] {
+function listLocalAddresses(): readonly string[] {
   return Object.values(networkInterfaces()).flatMap((found) => (found ?? []).map(({ address }) => address));
 }

@@ -2,21 +2,21 @@ import { isIP } from "node:net";
 import { formatAddress } from "../address.ts";
 import { NAME_SEARCH_MAX, NAME_SERVERS_MAX } from "../limits.ts";
 
-/** Whom names are asked of, and how. resolv.conf(5). */
+/** Resolver settings from resolv.conf(5). */
 export interface ResolvConf {
-  /** `ip:port` each. */
+  /** Name servers, as `ip:port`. */
   readonly servers: readonly string[];
-  /** Domains that a short name is tried in, without dots at their ends. */
+  /** Search domains, without trailing dots. */
   readonly search: readonly string[];
-  /** A name with so many dots is tried as it is before it is tried in those domains. */
+  /** A name with at least this many dots is tried as an absolute name before the search domains. */
   readonly ndots: number;
-  /** For one question to one server. */
+  /** Timeout for one query to one server. */
   readonly timeoutMs: number;
-  /** How often the servers are gone through. */
+  /** Number of passes through the server list. */
   readonly attempts: number;
 }
 
-/** `hostName`: of this machine, whose domain is searched when the file names none. */
+/** Parses resolv.conf. The domain of `hostName` is the default search domain. */
 export function parseResolvConf(text: string, hostName: string): ResolvConf {
   const servers: string[] = [];
   let search = hostName.includes(".") ? [hostName.slice(hostName.indexOf(".") + 1)] : [];
@@ -31,9 +31,9 @@ export function parseResolvConf(text: string, hostName: string): ResolvConf {
     else if (key === "search") search = values;
     else if (key === "options") for (const [name = "", value] of values.map((each) => each.split(":"))) options.set(name, Number(value));
   }
-  const option = (name: string, usual: number, [least, most]: readonly [number, number]): number => {
+  const option = (name: string, fallback: number, [min, max]: readonly [number, number]): number => {
     const value = options.get(name);
-    return value === undefined || !Number.isInteger(value) ? usual : Math.min(most, Math.max(least, value));
+    return value === undefined || !Number.isInteger(value) ? fallback : Math.min(max, Math.max(min, value));
   };
   return {
     servers: (servers.length === 0 ? ["127.0.0.1", "::1"] : servers.slice(0, NAME_SERVERS_MAX)).map((server) => formatAddress(server, 53)),
@@ -47,8 +47,8 @@ export function parseResolvConf(text: string, hostName: string): ResolvConf {
   };
 }
 
-/** The names to be asked for in turn, in place of the one given. */
-export function candidates(name: string, { search, ndots }: Pick<ResolvConf, "search" | "ndots">): readonly string[] {
+/** Returns the names to query, in order, after applying the search domains. */
+export function expandSearchNames(name: string, { search, ndots }: Pick<ResolvConf, "search" | "ndots">): readonly string[] {
   if (name.endsWith(".")) return [name];
   const within = search.map((domain) => `${name}.${domain}`);
   return name.split(".").length > ndots ? [name, ...within] : [...within, name];

@@ -2,17 +2,17 @@ import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { setImmediate as tick } from "node:timers/promises";
 import { canonicalCidr, parseTables, planRules, Reconciler, runTool } from "../../../../../src/agent/network/host/index.ts";
-import { realPlatform } from "../../../../../src/lib/platform/index.ts";
+import { createRealPlatform } from "../../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
-import { HandClock } from "../../../../support/hand-clock.ts";
+import { ManualClock } from "../../../../support/hand-clock.ts";
 
 describe("Reconciler", () => {
   it("coalesces requests, verifies periodically, logs a failure once and stops when disposed", async () => {
     await using scope = new Scope();
     const log: string[] = [];
-    const { logger } = realPlatform(scope, { log: { level: "warn", write: (line) => log.push(line) } }).log;
-    const clock = new HandClock();
+    const { logger } = createRealPlatform(scope, { log: { level: "warn", write: (line) => log.push(line) } }).log;
+    const clock = new ManualClock();
     const verified: boolean[] = [];
     let broken = false;
     const reconcile = async ({ verify }: { readonly verify: boolean }): Promise<boolean> => {
@@ -22,7 +22,7 @@ describe("Reconciler", () => {
     };
     const reconciler = new Reconciler({ clock, logger, subject: "rules", reconcile });
     const advance = async (to: number): Promise<void> => {
-      clock.turn(to);
+      clock.advanceTo(to);
       await tick();
     };
 
@@ -51,7 +51,7 @@ describe("Reconciler", () => {
 describe("runTool", () => {
   it("returns only standard output, and reports standard error when the tool fails", async () => {
     await using scope = new Scope();
-    const { processes } = realPlatform(scope, { log: { level: "error", write: () => undefined } });
+    const { processes } = createRealPlatform(scope, { log: { level: "error", write: () => undefined } });
     assert.equal(await runTool(processes, ["sh", "-c", "echo Error: stale >&2; cat"], ["[]"]), "[]\n");
     await assert.rejects(runTool(processes, ["sh", "-c", 'echo out; echo "$0" >&2; exit 1', "denied"]), { code: "unavailable", message: /: denied$/ });
   });

@@ -1,10 +1,10 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { OwnAddresses } from "../../../../../src/agent/network/overlay/own-addresses.ts";
+import { LocalAddresses } from "../../../../../src/agent/network/overlay/own-addresses.ts";
 import type { NodeNetworks } from "../../../../../src/model/index.ts";
-import { HandClock } from "../../../../support/hand-clock.ts";
+import { ManualClock } from "../../../../support/hand-clock.ts";
 
-describe("addresses of a node's containers", () => {
+describe("LocalAddresses", () => {
   const containers = [
     { nodeId: "n1", address: "10.0.1.5/24" },
     { nodeId: "n1", address: "10.0.1.6/24" },
@@ -13,47 +13,47 @@ describe("addresses of a node's containers", () => {
   const network = { id: "app", containers };
   const said = { attachable: [network], networks: [{ network, members: { n1: ["10.0.1.2"] } }] } as unknown as NodeNetworks;
 
-  it("go back to the cluster unless they are a task's, as soon as it can be asked", async () => {
-    const back: string[] = [];
-    let away = false;
+  it("releases non-task addresses as soon as a server is reachable", async () => {
+    const released: string[] = [];
+    let unreachable = false;
     const detach = async (_network: string, address: string): Promise<void> => {
-      if (away) throw new Error("nobody there");
-      back.push(address);
+      if (unreachable) throw new Error("nobody there");
+      released.push(address);
     };
-    const own = new OwnAddresses({ clock: new HandClock(), cluster: () => ({ nodeId: "n1", attach: async () => "10.0.1.8/24", detach }), said: () => said });
+    const own = new LocalAddresses({ clock: new ManualClock(), cluster: () => ({ nodeId: "n1", attach: async () => "10.0.1.8/24", detach }), getLatestNetworks: () => said });
     own.expect("app", "10.0.1.3");
     assert.deepEqual(
-      ["10.0.1.2", "10.0.1.3", "10.0.1.5"].map((address) => own.isOfTask("app", address)),
+      ["10.0.1.2", "10.0.1.3", "10.0.1.5"].map((address) => own.isTaskAddress("app", address)),
       [true, true, false],
     );
-    for (const task of ["10.0.1.2", "10.0.1.3"]) await own.giveBack("app", task);
-    assert.deepEqual(back, []);
-    away = true;
-    await assert.rejects(own.giveBack("app", "10.0.1.5"));
-    away = false;
-    await own.settle();
-    assert.deepEqual(back, ["10.0.1.5"]);
+    for (const task of ["10.0.1.2", "10.0.1.3"]) await own.release("app", task);
+    assert.deepEqual(released, []);
+    unreachable = true;
+    await assert.rejects(own.release("app", "10.0.1.5"));
+    unreachable = false;
+    await own.flushReleases();
+    assert.deepEqual(released, ["10.0.1.5"]);
   });
 
-  it("stay with a task's container for a minute after it stops, so that it can be restarted", async () => {
-    const clock = new HandClock();
-    const own = new OwnAddresses({ clock, cluster: () => ({ nodeId: "n1", attach: async () => "", detach: async () => undefined }), said: () => said });
+  it("reserves a task's address for a minute after its container stops, to allow a restart", async () => {
+    const clock = new ManualClock();
+    const own = new LocalAddresses({ clock, cluster: () => ({ nodeId: "n1", attach: async () => "", detach: async () => undefined }), getLatestNetworks: () => said });
     own.expect("app", "10.0.1.3");
-    await own.giveBack("app", "10.0.1.3");
-    await own.giveBack("closed", "10.0.2.3"); // started by a previous run of the agent
-    await own.giveBack("app", "10.0.1.5"); // not a task
-    const granted = () => [own.isOfTask("app", "10.0.1.3"), own.isOfTask("closed", "10.0.2.3"), own.isOfTask("app", "10.0.1.5")];
+    await own.release("app", "10.0.1.3");
+    await own.release("closed", "10.0.2.3"); // started by a previous run of the agent
+    await own.release("app", "10.0.1.5"); // not a task
+    const granted = () => [own.isTaskAddress("app", "10.0.1.3"), own.isTaskAddress("closed", "10.0.2.3"), own.isTaskAddress("app", "10.0.1.5")];
     assert.deepEqual(granted(), [true, true, false]);
-    clock.turn(61_000);
+    clock.advanceTo(61_000);
     assert.deepEqual(granted(), [false, false, false]);
   });
 
-  it("are free when their containers ended while the agent was away", async () => {
-    const back: string[] = [];
-    const detach = async (_network: string, address: string): Promise<void> => void back.push(address);
-    const own = new OwnAddresses({ clock: new HandClock(), cluster: () => ({ nodeId: "n1", attach: async () => "10.0.1.5/24", detach }), said: () => said });
-    await own.take("app", ""); // it has started since, and the engine does not show it yet
+  it("releases the addresses of containers that exited while the agent was down", async () => {
+    const released: string[] = [];
+    const detach = async (_network: string, address: string): Promise<void> => void released.push(address);
+    const own = new LocalAddresses({ clock: new ManualClock(), cluster: () => ({ nodeId: "n1", attach: async () => "10.0.1.5/24", detach }), getLatestNetworks: () => said });
+    await own.allocate("app", ""); // a newly started container that the engine does not list yet
     await own.keepOnly("app", new Set());
-    assert.deepEqual(back, ["10.0.1.6"]);
+    assert.deepEqual(released, ["10.0.1.6"]);
   });
 });

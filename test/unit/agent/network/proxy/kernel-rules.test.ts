@@ -1,24 +1,24 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
 import { parseTables, planRules, type Tables } from "../../../../../src/agent/network/host/index.ts";
-import { isPublishChain, type KernelRoute, kernelRules, type PortChains, portChains } from "../../../../../src/agent/network/proxy/kernel-rules.ts";
+import { isPublishChain, type KernelRoute, buildKernelRules, type PortChains, buildPortChains } from "../../../../../src/agent/network/proxy/kernel-rules.ts";
 
-const plan = (before: Tables, after: PortChains, version: 4 | 6) => planRules(before, { ...kernelRules(after, version), hooks: [] }, isPublishChain);
+const plan = (before: Tables, after: PortChains, version: 4 | 6) => planRules(before, { ...buildKernelRules(after, version), hooks: [] }, isPublishChain);
 
-describe("kernelRules", () => {
+describe("buildKernelRules", () => {
   const at = (host: string, port: number) => ({ taskId: `${host}:${port}`, host, port, isHere: false });
-  const usual = { isLocal: false, drainMs: 0 };
+  const defaults = { isLocal: false, drainMs: 0 };
   const web: KernelRoute = {
-    ...usual,
+    ...defaults,
     protocol: "tcp",
     port: 8080,
     backends: [at("10.0.0.1", 49153), at("10.0.0.2", 49153), at("fd00::3", 49153), at("10.0.0.3", 49160)],
   };
-  const dns: KernelRoute = { ...usual, protocol: "udp", port: 53, backends: [at("10.0.0.1", 20053)] };
-  const waiting: KernelRoute = { ...usual, protocol: "tcp", port: 9000, backends: [] };
-  const chains = portChains([web, dns, waiting], 4);
+  const dns: KernelRoute = { ...defaults, protocol: "udp", port: 53, backends: [at("10.0.0.1", 20053)] };
+  const waiting: KernelRoute = { ...defaults, protocol: "tcp", port: 9000, backends: [] };
+  const chains = buildPortChains([web, dns, waiting], 4);
 
-  it("gives each task its turn, and leaves ports without one to the agent", () => {
+  it("balances across tasks in round-robin order and leaves ports without tasks to the agent", () => {
     const lines = plan({}, chains, 4);
     assert.deepEqual(
       lines.filter((line) => line.includes(" DNAT --to")),
@@ -32,12 +32,12 @@ describe("kernelRules", () => {
     assert(lines.includes("-A KVORUM-PUBLISH -p udp -m udp --dport 53 -j KVORUM-PORT-udp-53"));
     assert(!lines.some((line) => line.includes("9000")));
     assert.equal(lines.filter((line) => line === "COMMIT").length, 3);
-    assert(plan({}, portChains([web], 6), 6).includes("-A KVORUM-PORT-tcp-8080 -p tcp -j DNAT --to-destination [fd00::3]:49153"));
+    assert(plan({}, buildPortChains([web], 6), 6).includes("-A KVORUM-PORT-tcp-8080 -p tcp -j DNAT --to-destination [fd00::3]:49153"));
   });
 
-  it("touches only the port whose tasks have changed, and removes what an earlier agent has left", () => {
-    assert.deepEqual(plan(kernelRules(chains, 4).chains, portChains([{ ...web }, dns], 4), 4), []);
-    assert.deepEqual(plan(kernelRules(chains, 4).chains, portChains([web, { ...dns, backends: [at("10.0.0.9", 53)] }], 4), 4), [
+  it("rewrites only the port whose tasks changed and removes stale chains", () => {
+    assert.deepEqual(plan(buildKernelRules(chains, 4).chains, buildPortChains([{ ...web }, dns], 4), 4), []);
+    assert.deepEqual(plan(buildKernelRules(chains, 4).chains, buildPortChains([web, { ...dns, backends: [at("10.0.0.9", 53)] }], 4), 4), [
       "*nat",
       ":KVORUM-PORT-udp-53 - [0:0]",
       "-A KVORUM-PORT-udp-53 -j CONNMARK --set-xmark 0x4b560000/0xffff0000",

@@ -1,21 +1,21 @@
 import assert from "node:assert/strict";
 import { describe, it } from "node:test";
-import { PathChoice } from "../../../../../src/agent/network/proxy/path-choice.ts";
-import { type Processes, realPlatform } from "../../../../../src/lib/platform/index.ts";
+import { ForwardingPathSelector } from "../../../../../src/agent/network/proxy/path-choice.ts";
+import { type Processes, createRealPlatform } from "../../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 
-describe("PathChoice", () => {
-  it("leaves local ports to the agent where conntrack is missing, and says what to install", async () => {
+describe("ForwardingPathSelector", () => {
+  it("falls back to the agent and logs what to install when conntrack is missing", async () => {
     await using scope = new Scope();
     const log: string[] = [];
-    const platform = realPlatform(scope, { log: { level: "warn", write: (line) => log.push(line) } });
+    const platform = createRealPlatform(scope, { log: { level: "warn", write: (line) => log.push(line) } });
     const processes: Processes = {
       shell: (line) => platform.processes.shell(line),
       scriptFile: (script) => platform.processes.scriptFile(script),
       run: (request) => platform.processes.run({ ...request, command: ["no-such-program"] }),
     };
     const options = { ...platform, processes, logger: platform.log.logger, keepRules: false };
-    await using choice = new PathChoice({ ...options, path: "auto" });
+    await using choice = new ForwardingPathSelector({ ...options, path: "auto" });
 
     await choice.update(() => [{ protocol: "tcp", port: 8080, backends: [], isLocal: true, drainMs: 0 }]);
 

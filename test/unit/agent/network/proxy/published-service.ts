@@ -1,7 +1,7 @@
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { Traffic } from "../../../../../src/agent/network/proxy/index.ts";
-import { type MetricsView, realPlatform } from "../../../../../src/lib/platform/index.ts";
+import { type MetricsView, createRealPlatform } from "../../../../../src/lib/platform/index.ts";
 import { KvorumError } from "../../../../../src/lib/util/errors.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 import type { PortConfig, TrafficChanges, TrafficService, TrafficTask } from "../../../../../src/model/index.ts";
@@ -12,91 +12,93 @@ const WEB: PortConfig = { PublishedPort: 8080, TargetPort: 80, Protocol: "tcp" }
 
 export interface PublishedServiceOptions {
   readonly published?: PortConfig;
-  /** What the node knows is kept there. */
+  /** File in which the node saves its routing table. */
   readonly file?: string;
   readonly away?: boolean;
 }
 
-/** A published port of a node, and the tasks behind it: real sockets, with a leader that the test plays. */
+/**
+ * Test fixture for a node's published port and its tasks. It uses real sockets and a fake leader.
+ */
 export class PublishedService implements AsyncDisposable {
   readonly scope = new Scope();
   readonly log: string[] = [];
   readonly traffic: Traffic;
   readonly host: string;
   readonly #metrics: MetricsView;
-  /** What the node said in its last question. */
-  asked: { readonly seen: string; readonly busy: readonly string[] } = { seen: "", busy: [] };
-  /** No server can be asked. */
+  /** The node's most recent request to the leader. */
+  lastRequest: { readonly seen: string; readonly busy: readonly string[] } = { seen: "", busy: [] };
+  /** Whether to simulate that no server is reachable. */
   away: boolean;
   #version = 0;
   #service: TrafficService;
-  #told: () => void = () => undefined;
+  #notifyChange: () => void = () => undefined;
 
   private constructor(host: string, { published = WEB, file = "", away = false }: PublishedServiceOptions) {
     this.host = host;
     this.away = away;
     this.#service = { id: "s1", name: "web", labels: {}, ports: [published], virtualIps: [], tasks: [] };
-    const platform = realPlatform(this.scope, { log: { level: "debug", write: (line) => this.log.push(line) } });
+    const platform = createRealPlatform(this.scope, { log: { level: "debug", write: (line) => this.log.push(line) } });
     this.#metrics = platform.metricsView;
     this.traffic = this.scope.use(new Traffic({ ...platform, logger: platform.log.logger, file, hosts: [host], firewall: undefined }));
     this.scope.use(this.traffic.follow({ nodeId: "n1", changes: (request) => this.#changes(request) }));
   }
 
-  static async begin({ host, ...options }: PublishedServiceOptions & { readonly host?: string } = {}): Promise<PublishedService> {
+  static async create({ host, ...options }: PublishedServiceOptions & { readonly host?: string } = {}): Promise<PublishedService> {
     return new PublishedService(host ?? `${await freeLoopback()}.1`, options);
   }
 
-  /** Makes these the healthy tasks of the service. */
-  tell(tasks: readonly Task[], change: Partial<TrafficService> = {}): void {
+  /** Sets the healthy tasks of the service. */
+  setTasks(tasks: readonly Task[], change: Partial<TrafficService> = {}): void {
     this.#version += 1;
-    this.#service = { ...this.#service, ...change, tasks: tasks.map((task) => task.shown) };
-    this.#told();
+    this.#service = { ...this.#service, ...change, tasks: tasks.map((task) => task.info) };
+    this.#notifyChange();
   }
 
-  /** The same, and waits until the node knows. */
-  async told(tasks: readonly Task[]): Promise<void> {
-    this.tell(tasks);
-    await until("the node knows", () => this.asked.seen === String(this.#version));
+  /** Sets the healthy tasks and waits until the node has applied them. */
+  async setTasksAndWait(tasks: readonly Task[]): Promise<void> {
+    this.setTasks(tasks);
+    await until("the node has applied the update", () => this.lastRequest.seen === String(this.#version));
   }
 
-  /** What is counted of the service, such as `connections`. */
-  async counted(metric: string): Promise<number> {
+  /** Returns the value of one of the service's metrics, such as `connections`. */
+  async readMetric(metric: string): Promise<number> {
     const { text } = await this.#metrics.prometheus();
     return Number(new RegExp(`^consul_traffic_${metric}\\{service="web"\\} (\\d+)$`, "m").exec(text)?.[1]);
   }
 
-  /** The published port, once it is open. */
+  /** Waits until the published port is open and returns its number. */
   async open(): Promise<number> {
     const [{ PublishedPort: port = 0 } = {}] = this.#service.ports;
     await until("the port is open", () => this.log.some((line) => line.includes(`Opened a published port: port=${port}/`)));
     return port;
   }
 
-  /** Starts a task that serves every connection so. */
+  /** Starts a task that handles every connection with `serve`. */
   async task(id: string, serve: (socket: Socket) => void): Promise<Task> {
     const task = await Task.start(id, this.host, serve);
     this.scope.use(task);
     return task;
   }
 
-  /** Sends something and gives all that comes back until the other side ends. */
-  async ask(text: string, port = 8080): Promise<string> {
+  /** Sends the text and returns everything received until the connection closes. */
+  async roundTrip(text: string, port = 8080): Promise<string> {
     const socket = connect({ host: this.host, port });
     socket.end(text);
-    let answer = "";
+    let response = "";
     socket.on("data", (bytes: Buffer) => {
-      answer += bytes.toString();
+      response += bytes.toString();
     });
     await once(socket, "close");
-    return answer;
+    return response;
   }
 
   async #changes(request: { readonly seen: string; readonly busy: readonly string[]; readonly waitMs: number }): Promise<TrafficChanges> {
-    this.asked = request;
+    this.lastRequest = request;
     if (this.away) throw new KvorumError("no-leader", "No server answers");
     if (request.seen === String(this.#version)) {
       await new Promise<void>((resolve) => {
-        this.#told = resolve;
+        this.#notifyChange = resolve;
         setTimeout(resolve, request.waitMs).unref();
       });
     }
@@ -109,17 +111,17 @@ export class PublishedService implements AsyncDisposable {
   }
 }
 
-/** A task: a server in this process. */
+/** A fake task, implemented as an in-process TCP server. */
 export class Task implements AsyncDisposable {
   readonly id: string;
   readonly sockets = new Set<Socket>();
-  /** As the leader tells of it. */
-  shown: TrafficTask;
+  /** The task as the leader reports it. */
+  info: TrafficTask;
   readonly #server: Server;
 
   private constructor(id: string, host: string, serve: (socket: Socket) => void) {
     this.id = id;
-    this.shown = { id, name: `web.1.${id}`, hostname: "", nodeId: "n1", host, networks: [], ports: [] };
+    this.info = { id, name: `web.1.${id}`, hostname: "", nodeId: "n1", host, networks: [], ports: [] };
     this.#server = createServer({ allowHalfOpen: true }, (socket) => {
       this.sockets.add(socket);
       socket.on("error", () => undefined);
@@ -133,11 +135,11 @@ export class Task implements AsyncDisposable {
     task.#server.listen({ host, port: 0 });
     await once(task.#server, "listening");
     const { port } = task.#server.address() as AddressInfo;
-    task.shown = { ...task.shown, ports: [{ PublishedPort: port, TargetPort: 80, Protocol: "tcp" }] };
+    task.info = { ...task.info, ports: [{ PublishedPort: port, TargetPort: 80, Protocol: "tcp" }] };
     return task;
   }
 
-  /** Ends at once, as a killed process does. */
+  /** Resets all connections immediately, like a killed process. */
   async [Symbol.asyncDispose](): Promise<void> {
     for (const socket of this.sockets) socket.resetAndDestroy();
     await new Promise((resolve) => this.#server.close(resolve));

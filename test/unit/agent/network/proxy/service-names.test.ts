@@ -15,7 +15,7 @@ function service(id: string, name: string, ...tasks: readonly TrafficTask[]): Tr
 }
 
 describe("ServiceNames", () => {
-  it("gives the tasks of a service, of an alias and of one name, on networks that the asker has too", () => {
+  it("resolves service names, aliases and task names on networks shared with the client", () => {
     const names = new ServiceNames();
     names.update("s1", service("s1", "Web", task("a", ["front", "10.1.0.3", "www"], ["back", "10.2.0.3"]), task("b", ["front", "10.1.0.4", "www"])));
     names.clients = [task("x", ["front", "10.1.0.9"]), task("y", ["back", "10.2.0.9"]), task("z", ["other", "10.3.0.9"])];
@@ -30,24 +30,25 @@ describe("ServiceNames", () => {
       ["www", "10.2.0.9", []],
       ["web", "10.3.0.9", undefined],
       ["nosuch", "10.1.0.9", undefined],
-      ["web", "10.1.0.77", ["10.1.0.3", "10.1.0.4"]], // a container that is no task: its subnet tells
+      // a standalone container, identified by its subnet
+      ["web", "10.1.0.77", ["10.1.0.3", "10.1.0.4"]],
       ["web", "10.4.0.1", undefined],
     ];
     for (const [name, client, found] of table) assert.deepEqual(names.find(name, client), found, `${name} for ${client}`);
   });
 
-  it("knows after any change of tasks what it would know had it been told only the result", () => {
+  it("resolves the same after incremental updates as after a single full update", () => {
     const [a, b, c] = [task("a", ["front", "10.1.0.3", "www"]), task("b", ["front", "10.1.0.4", "www"]), task("c", ["front", "10.1.0.5", "api"])];
     const lists = [[], [a], [b], [a, b], [b, a], [a, c], [a, b, c], [c, b], [task("a", ["front", "10.1.0.6", "api"]), b]];
-    const answersAfter = (...steps: readonly (readonly TrafficTask[])[]): unknown => {
+    const resolveAfter = (...steps: readonly (readonly TrafficTask[])[]): unknown => {
       const names = new ServiceNames();
       for (const tasks of steps) names.update("s1", service("s1", "web", ...tasks));
       return ["web", "www", "api", "host-a", "web.1.b", "host-c"].map((name) => names.find(name, "10.1.0.9"));
     };
-    for (const first of lists) for (const second of lists) for (const last of lists) assert.deepEqual(answersAfter(first, second, last), answersAfter(last));
+    for (const first of lists) for (const second of lists) for (const last of lists) assert.deepEqual(resolveAfter(first, second, last), resolveAfter(last));
   });
 
-  it("gives the address of the service where that works, also for an alias, and its tasks by their own names", () => {
+  it("resolves service names and aliases to the virtual IP when available, and task names to tasks", () => {
     const balance = { work: true };
     const names = new ServiceNames(balance);
     names.update("s1", service("s1", "web", task("a", ["front", "10.1.0.3", "www"], ["back", "10.2.0.3"]), task("b", ["front", "10.1.0.4", "www"])));
@@ -60,7 +61,7 @@ describe("ServiceNames", () => {
     assert.deepEqual(found("web"), ["10.1.0.3", "10.1.0.4"]);
   });
 
-  it("forgets names with the last task that had them, and a service with its removal", () => {
+  it("removes a name with its last task, and a service name with the service", () => {
     const names = new ServiceNames();
     names.clients = [task("x", ["front", "10.1.0.9"])];
     names.update("s1", service("s1", "web", task("a", ["front", "10.1.0.3", "www"])));
@@ -70,7 +71,7 @@ describe("ServiceNames", () => {
     assert.equal(names.find("web", "10.1.0.9"), undefined);
   });
 
-  it("gives containers that are no tasks, of all nodes, to those on the same network", () => {
+  it("resolves standalone containers on any node for clients on the same network", () => {
     const names = new ServiceNames();
     names.clients = [task("x", ["front", "10.1.0.9"], ["back", "10.2.0.9"]), task("y", ["other", "10.3.0.9"])];
     names.networks = [
@@ -84,13 +85,13 @@ describe("ServiceNames", () => {
       },
       { id: "back", containers: [{ nodeId: "n3", address: "10.2.0.5/24", names: ["guest"] }] },
     ];
-    names.clear(); // the leader has told of all services anew
+    names.clear(); // as when the leader sends a full update
     names.update("s1", service("s1", "web", task("a", ["front", "10.1.0.3", "visitor"])));
     const table: readonly (readonly [name: string, client: string, found: readonly string[] | undefined])[] = [
       ["guest", "10.1.0.9", ["10.1.0.5", "10.2.0.5"]],
       ["VISITOR", "10.1.0.9", ["10.1.0.5", "10.1.0.3"]],
-      ["guest", "10.2.0.77", ["10.2.0.5"]], // no task either
-      ["web", "10.9.0.2", ["10.1.0.3"]], // alone in another subnet of the network
+      ["guest", "10.2.0.77", ["10.2.0.5"]], // the client is a standalone container too
+      ["web", "10.9.0.2", ["10.1.0.3"]], // the only container in another subnet of the network
       ["guest", "10.3.0.9", undefined],
       ["tasks.guest", "10.1.0.9", undefined],
     ];

@@ -4,30 +4,30 @@ import { until } from "../../../../support/until.ts";
 import { PublishedService } from "./published-service.ts";
 
 it("does not reopen a published port when a change arrives during shutdown", async () => {
-  await using node = await PublishedService.begin();
+  await using node = await PublishedService.create();
   const task = await node.task("a", (socket) => socket.end("a"));
-  await node.told([task]);
+  await node.setTasksAndWait([task]);
   await node.open();
 
   await node.traffic[Symbol.asyncDispose]();
-  await node.told([task]);
+  await node.setTasksAndWait([task]);
 
   // An open listener would keep the process alive.
-  await assert.rejects(node.ask("x"), { code: "ECONNREFUSED" });
+  await assert.rejects(node.roundTrip("x"), { code: "ECONNREFUSED" });
 });
 
 it("closes its ports when the node is removed, and requests the whole table afterwards", async () => {
-  await using node = await PublishedService.begin();
+  await using node = await PublishedService.create();
   const task = await node.task("a", (socket) => socket.end("a"));
-  await node.told([task]);
+  await node.setTasksAndWait([task]);
   await node.open();
 
   node.away = true;
   node.traffic.forget();
-  await assert.rejects(node.ask("x"), { code: "ECONNREFUSED" });
+  await assert.rejects(node.roundTrip("x"), { code: "ECONNREFUSED" });
 
-  node.tell([task]);
-  await until("the node requests the whole table", () => node.asked.seen === "");
+  node.setTasks([task]);
+  await until("the node requests the whole table", () => node.lastRequest.seen === "");
   node.away = false;
-  await until("the port is open again", async () => (await node.ask("x")) === "a");
+  await until("the port is open again", async () => (await node.roundTrip("x")) === "a");
 });

@@ -5,8 +5,8 @@ import { describe, it } from "node:test";
 import { PublishedService, type Task } from "./published-service.ts";
 
 describe("a published UDP port", { timeout: 60_000 }, () => {
-  it("sends each client's datagrams to one task, the next client's to the next, and brings the answers back whole", async () => {
-    await using dns = await PublishedService.begin({ published: { PublishedPort: 5300, TargetPort: 53, Protocol: "udp" } });
+  it("pins each client to one task, balances clients across tasks and returns large responses intact", async () => {
+    await using dns = await PublishedService.create({ published: { PublishedPort: 5300, TargetPort: 53, Protocol: "udp" } });
     const tasks: Task[] = [];
     for (const id of ["a", "b"]) {
       const task = await dns.task(id, () => undefined);
@@ -14,22 +14,22 @@ describe("a published UDP port", { timeout: 60_000 }, () => {
       dns.scope.defer(() => void socket.close());
       socket.bind(0, dns.host);
       await once(socket, "listening");
-      task.shown = { ...task.shown, ports: [{ PublishedPort: socket.address().port, TargetPort: 53, Protocol: "udp" }] };
+      task.info = { ...task.info, ports: [{ PublishedPort: socket.address().port, TargetPort: 53, Protocol: "udp" }] };
       tasks.push(task);
     }
-    dns.tell(tasks);
+    dns.setTasks(tasks);
     const port = await dns.open();
     const clients = [createSocket("udp4"), createSocket("udp4")];
     const large = Buffer.alloc(20_000, "x");
-    const answers: string[] = [];
+    const responses: string[] = [];
     for (const client of [...clients, ...clients]) {
       client.send(large, port, dns.host);
-      const [answer] = (await once(client, "message")) as [Buffer];
-      assert.equal(answer.length, large.length + 1);
-      answers.push(answer.toString("latin1", 0, 1));
+      const [response] = (await once(client, "message")) as [Buffer];
+      assert.equal(response.length, large.length + 1);
+      responses.push(response.toString("latin1", 0, 1));
     }
     for (const client of clients) client.close();
-    assert.deepEqual(answers.slice(0, 2).sort(), ["a", "b"]);
-    assert.deepEqual(answers.slice(2), answers.slice(0, 2));
+    assert.deepEqual(responses.slice(0, 2).sort(), ["a", "b"]);
+    assert.deepEqual(responses.slice(2), responses.slice(0, 2));
   });
 });

@@ -2,13 +2,13 @@ import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { RunningProgram } from "../../../../support/processes.ts";
-import { peer } from "../../../../support/programs.ts";
+import { findPeerProgram } from "../../../../support/programs.ts";
 import { until } from "../../../../support/until.ts";
 
 const run = promisify(execFile);
 
 /** Path of the real Consul 1.8.7; `undefined` when it is not installed. */
-export const CONSUL = peer("usr/bin/consul");
+export const CONSUL = findPeerProgram("usr/bin/consul");
 
 /** A real Consul agent on its own address. */
 export class ConsulAgent implements AsyncDisposable {

@@ -1,5 +1,5 @@
 import { type Gossip, type GossipSettings, LAN, type MemberEvent, type PoolEvent, startGossip } from "../../../../../src/cluster/gossip/index.ts";
-import { type RealPlatform, realPlatform } from "../../../../../src/lib/platform/index.ts";
+import { type RealPlatform, createRealPlatform } from "../../../../../src/lib/platform/index.ts";
 import { Scope } from "../../../../../src/lib/util/scope.ts";
 
 /** An in-process Kvorum gossip member that records its events and log. */
@@ -17,7 +17,7 @@ export interface TestGossipMember extends AsyncDisposable {
 export async function startTestMember(settings: Partial<GossipSettings> & Pick<GossipSettings, "name" | "bind">): Promise<TestGossipMember> {
   const scope = new Scope();
   const log: string[] = [];
-  const platform = realPlatform(scope, { log: { level: "debug", write: (text) => void log.push(text) } });
+  const platform = createRealPlatform(scope, { log: { level: "debug", write: (text) => void log.push(text) } });
   const gossip = scope.use(await startGossip({ tags: new Map([["role", "node"]]), timing: LAN, label: "lan", leavePropagateMs: 100, ...settings }, platform));
   const changes: string[] = [];
   const events: PoolEvent[] = [];

@@ -3,13 +3,13 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { RunningProgram } from "../../../../support/processes.ts";
-import { peer } from "../../../../support/programs.ts";
+import { findPeerProgram } from "../../../../support/programs.ts";
 import { until } from "../../../../support/until.ts";
 
 const run = promisify(execFile);
 
 /** Path of the real `serf`; `undefined` when it is not installed. */
-export const SERF = peer("usr/bin/serf") ?? (existsSync("/usr/bin/serf") ? "/usr/bin/serf" : undefined);
+export const SERF = findPeerProgram("usr/bin/serf") ?? (existsSync("/usr/bin/serf") ? "/usr/bin/serf" : undefined);
 
 export interface SerfOptions {
   readonly name: string;

@@ -5,13 +5,13 @@ import { readFileSync } from "node:fs";
 import net from "node:net";
 import { describe, it } from "node:test";
 import { connectTo, connectToAny } from "../../../../../src/lib/platform/dial/connect.ts";
-import { listening } from "../../../../support/listening.ts";
+import { listenOnFreePort } from "../../../../support/listening.ts";
 import { until } from "../../../../support/until.ts";
 
 const attempt = (timeoutMs: number) => ({ deadline: performance.now() + timeoutMs, signal: new AbortController().signal, socket: undefined });
 
-/** Connections that the system has turned away since its queue was full. */
-function overflows(): number {
+/** Returns the number of connections that the kernel dropped because a listen queue was full. */
+function countListenOverflows(): number {
   const [names = [], values = []] = readFileSync("/proc/net/netstat", "utf8")
     .split("\n")
     .filter((line) => line.startsWith("TcpExt:"))
@@ -20,8 +20,8 @@ function overflows(): number {
 }
 
 describe("connecting", () => {
-  it("takes whichever address answers, of either family, and tells what the first one said when none does", async () => {
-    const port = Number((await listening(net.createServer((socket) => socket.end()))).split(":")[1]);
+  it("connects to any reachable address of either family, and reports the first error if all fail", async () => {
+    const port = Number((await listenOnFreePort(net.createServer((socket) => socket.end()))).split(":")[1]);
     for (const refusing of ["127.0.0.77", "::1"]) {
       const socket = await connectToAny([refusing, "127.0.0.1"], port, attempt(60_000));
       assert.equal(socket.remoteAddress, "127.0.0.1");
@@ -30,22 +30,22 @@ describe("connecting", () => {
     await assert.rejects(connectToAny(["127.0.0.77", "127.0.0.78"], port, attempt(60_000)), { address: "127.0.0.77", code: "ECONNREFUSED" });
   });
 
-  it("waits for an address that takes a second, though the next one refuses at once", async () => {
+  it("waits for a slow address even though the next one refuses immediately", async () => {
     const script = "const s=require('net').createServer(c=>c.end()).listen({port:0,host:'127.0.0.1',backlog:1},()=>console.log(s.address().port))";
     const busy = spawn(process.execPath, ["-e", script], { stdio: ["ignore", "pipe", "inherit"] });
     const fillers: net.Socket[] = [];
     try {
-      const [said] = await once(busy.stdout, "data");
-      const port = Number(String(said));
+      const [output] = await once(busy.stdout, "data");
+      const port = Number(String(output));
       busy.kill("SIGSTOP");
       for (let number = 0; number < 2; number++) {
         const filler = net.connect(port, "127.0.0.1");
         fillers.push(filler);
         await once(filler, "connect");
       }
-      const before = overflows();
+      const before = countListenOverflows();
       const connected = connectToAny(["127.0.0.1", "127.0.0.77"], port, attempt(60_000));
-      await until("the queue is full", () => overflows() > before);
+      await until("the listen queue overflows", () => countListenOverflows() > before);
       busy.kill("SIGCONT");
       const socket = await connected;
       assert.equal(socket.remoteAddress, "127.0.0.1");
@@ -56,10 +56,10 @@ describe("connecting", () => {
     }
   });
 
-  it("ends when it is given up", async () => {
+  it("rejects when aborted", async () => {
     const end = new AbortController();
-    const given = connectTo("localhost", 1, { timeoutMs: 60_000, signal: end.signal });
+    const connecting = connectTo("localhost", 1, { timeoutMs: 60_000, signal: end.signal });
     end.abort(new Error("enough"));
-    await assert.rejects(given, { message: "enough" });
+    await assert.rejects(connecting, { message: "enough" });
   });
 });

@@ -24,10 +24,10 @@ describe("proxyFor", () => {
     ["http://11.1.2.3/", { ...BOTH, NO_PROXY: "10.0.0.0/8,11.1.2.4" }, "http://proxy:3128/"],
   ];
   for (const [url, env, proxy] of cases) {
-    it(`gives ${proxy ?? "none"} for ${url} with ${JSON.stringify(env)}`, () => assert.equal(proxyFor(new URL(url), env)?.href, proxy));
+    it(`returns ${proxy ?? "none"} for ${url} with ${JSON.stringify(env)}`, () => assert.equal(proxyFor(new URL(url), env)?.href, proxy));
   }
 
-  it("names a proxy that it cannot use", () => {
+  it("names an unsupported proxy in the error", () => {
     assert.throws(() => proxyFor(new URL("http://a/"), { HTTP_PROXY: "socks5://b" }), /HTTP_PROXY is socks5:\/\/b: only proxies by http and https/);
   });
 });

@@ -1,0 +1,281 @@
+import type { MetricsView, Platform, Profiler, SocketAccess } from "../../lib/platform/index.ts";
+import type { JsonValue } from "../../lib/util/json.ts";
+import type { Authorizer } from "../../model/acl/index.ts";
+import type {
+  AgentMember,
+  Backend,
+  CheckDefinition,
+  CheckTransition,
+  EngineRequest,
+  EngineResponse,
+  LocalCheck,
+  LocalService,
+  MethodRequest,
+  MethodResponse,
+  ServiceDefinition,
+} from "../../model/index.ts";
+import type { CallerPolicy } from "../callers/index.ts";
+import type { Credentials, HttpsOptions } from "./https.ts";
+
+/** A user event as stored by an agent. */
+export interface AgentEvent {
+  /** UUID. */
+  readonly id: string;
+  readonly name: string;
+  readonly payload: Uint8Array;
+  /** Filters are regular expressions. An empty filter matches everything. */
+  readonly nodeFilter: string;
+  readonly serviceFilter: string;
+  readonly tagFilter: string;
+  readonly version: number;
+  /** The gossip pool's Lamport time, a uint64. It is 0 in the response to a fire request. */
+  readonly ltime: bigint;
+}
+
+export interface EventToFire extends Pick<AgentEvent, "name" | "payload" | "nodeFilter" | "serviceFilter" | "tagFilter"> {
+  /** Empty for the local datacenter. */
+  readonly datacenter: string;
+  readonly token: string;
+}
+
+/** Fires and lists user events. Implemented by the `agent` module. */
+export interface UserEventService {
+  /**
+   * Resolves once the event is sent. Rejects with `internal` and Consul's message if the event is
+   * too large or a filter is invalid.
+   */
+  fire(event: EventToFire): Promise<AgentEvent>;
+  /** Returns the recent events that matched this agent, oldest first. */
+  recent(): readonly AgentEvent[];
+  /**
+   * Calls `run` once, on the next event that matches this agent. Dispose of the result to cancel.
+   */
+  onNext(run: () => void): Disposable;
+}
+
+export interface JoinOutcome {
+  /** The number of addresses joined successfully. */
+  readonly joined: number;
+  /** The failed addresses. `resolved` is true if name resolution succeeded. */
+  readonly errors: readonly { readonly address: string; readonly message: string; readonly resolved: boolean }[];
+}
+
+/** The RPC methods that support agent caching. */
+export type CachedMethod = "Catalog.Datacenters" | "Catalog.Services" | "Catalog.ServiceNodes" | "Health.ServiceNodes" | "Query.Execute";
+
+/** The client's cache directives. They apply only to entries without background refresh. */
+export interface CacheControl {
+  /** Older entries are fetched again. `undefined` means no limit. */
+  readonly maxAgeMs: number | undefined;
+  /** Maximum age of an entry that may be served if fetching it again fails. */
+  readonly staleIfErrorMs: number;
+  readonly mustRevalidate: boolean;
+}
+
+/** The agent's read cache. Implemented by the `agent` module. */
+export interface AgentReadCache {
+  /**
+   * Reads through the cache. `ageMs` is the time since the entry was last known to be current.
+   * Backend errors propagate.
+   */
+  get<M extends CachedMethod>(
+    method: M,
+    request: MethodRequest<M>,
+    cacheControl: CacheControl,
+    onCancel: (cancel: () => void) => void,
+  ): Promise<{ readonly answer: MethodResponse<M>; readonly hit: boolean; readonly ageMs: number }>;
+}
+
+/** A request to enable or disable maintenance mode for a service or the node. */
+export interface MaintenanceRequest {
+  readonly enable: boolean;
+  /** Empty for the default reason. */
+  readonly reason: string;
+  readonly token: string;
+}
+
+/**
+ * The services and checks registered with this agent. Implemented by the `agent` module. Errors use
+ * Consul's messages and codes.
+ */
+export interface LocalRegistry {
+  /**
+   * Returns the services that match a filter expression, or all if it is empty. An invalid filter
+   * fails with `internal`.
+   */
+  services(filter: string): readonly LocalService[];
+  checks(filter: string): readonly LocalCheck[];
+  /** Returns the checks that determine an instance's health: its own and the node's. */
+  checksOf(serviceId: string): readonly LocalCheck[];
+  /** Returns a service and its content hash. */
+  service(id: string): { readonly service: LocalService; readonly hash: string } | undefined;
+  /** Calls `run` once when the service is changed or removed. Dispose of the result to cancel. */
+  onService(id: string, run: () => void): Disposable;
+  registerService(service: ServiceDefinition, options: { readonly replaceExistingChecks: boolean }): Promise<void>;
+  deregisterService(id: string): Promise<void>;
+  registerCheck(check: CheckDefinition): Promise<void>;
+  deregisterCheck(id: string): Promise<void>;
+  /** Updates the status and output of a TTL check. */
+  report(checkId: string, status: "passing" | "warning" | "critical", text: string): Promise<void>;
+  /**
+   * Returns a check's recent status changes, oldest first, or `undefined` if the check does not
+   * exist.
+   */
+  transitions(checkId: string): readonly CheckTransition[] | undefined;
+  serviceMaintenance(id: string, request: MaintenanceRequest): Promise<void>;
+  nodeMaintenance(request: MaintenanceRequest): Promise<void>;
+}
+
+/** A member that is suspected of having failed and can still refute the suspicion. */
+export interface MemberSuspicion {
+  readonly name: string;
+  readonly forMs: number;
+  /** The members that reported the suspicion, in order of reporting. */
+  readonly accusers: readonly string[];
+}
+
+/** This agent's swarm membership. Calls to the cluster use the ACL token of the request. */
+export interface SwarmMember {
+  /** This agent's swarm node ID, or empty if it is not in a swarm. */
+  readonly nodeId?: string;
+  /** Handles a request locally. Returns `undefined` if the leader must handle it. */
+  answer(request: EngineRequest, token: string): Promise<EngineResponse> | undefined;
+  /** Returns whether a request carries its own credential and therefore needs no ACL token. */
+  needsNoToken(request: EngineRequest): boolean;
+  /** Updates the leader's response with this node's local state. */
+  refine?(request: EngineRequest, response: EngineResponse): Promise<EngineResponse>;
+  /** Streams task logs from all nodes. Returns `undefined` if this is not a log request. */
+  logs(
+    request: EngineRequest,
+    options: { readonly token: string; readonly signal: AbortSignal },
+  ): Promise<EngineResponse | { readonly chunks: AsyncIterable<Uint8Array> }> | undefined;
+}
+
+/**
+ * The agent operations that the HTTP API needs in addition to the backend. Implemented by the
+ * `node` module.
+ */
+export interface AgentApi {
+  /** Returns the `agent/self` response: Config, DebugConfig, Coord, Member, Stats, Meta. */
+  self(): Promise<JsonValue>;
+  members(options: { readonly wan: boolean; readonly segment: string }): Promise<readonly AgentMember[]>;
+  /** Returns the currently suspected members, or an empty list if the pool does not exist. */
+  suspicions(options: { readonly wan: boolean }): readonly MemberSuspicion[];
+  /**
+   * Joins the LAN or WAN pool through these addresses. A WAN join on a client agent rejects with
+   * `internal`.
+   */
+  join(addresses: readonly string[], options: { readonly wan: boolean }): Promise<JoinOutcome>;
+  /**
+   * Marks a failed member as left; `prune` also removes it. Rejects with `not-found` if the member
+   * is unknown.
+   */
+  forceLeave(name: string, options: { readonly prune: boolean }): Promise<void>;
+  readonly events: UserEventService;
+  readonly local: LocalRegistry;
+  /** Absent if the agent cannot change its swarm membership. */
+  readonly swarm?: SwarmMember | undefined;
+  /** Returns the `agent/host` response, which describes the host machine. */
+  host(): Promise<JsonValue>;
+  /** Absent if `enable_debug` is off. */
+  readonly profiler?: Profiler | undefined;
+  /** Reloads the configuration. */
+  reload(): Promise<void>;
+  /** Leaves the cluster and stops the agent. Resolves when the response may be sent. */
+  leave(): Promise<void>;
+  /** Read-only access to the metrics. */
+  readonly metrics: MetricsView;
+}
+
+/** Limits per client address. 0 means unlimited. */
+export interface ClientLimitSettings {
+  /** `limits.http_max_conns_per_client` */
+  readonly connections: number;
+  /** Requests per second: `limits.http_max_requests_per_client` */
+  readonly requests: number;
+  /** Bytes per second, sent and received: `limits.http_max_bytes_per_client` */
+  readonly bytes: number;
+}
+
+/** Configuration of the HTTP API, with defaults applied. */
+export interface HttpConfig {
+  /** `acl.enabled`. */
+  readonly accessControl: boolean;
+  readonly datacenter: string;
+  readonly nodeName: string;
+  /** Version of the agent, shown on the page of `/ui/`. */
+  readonly version: string;
+  /** `ui`: serve the page and redirect `/` to it. */
+  readonly ui: boolean;
+  /** `ui_config.content_path`: the UI's path, with leading and trailing slashes. */
+  readonly uiContentPath: string;
+  /** `-dev`: indent every JSON response. */
+  readonly alwaysPretty: boolean;
+  /** `http_config.response_headers`. */
+  readonly responseHeaders: Readonly<Record<string, string>>;
+  /** `http_config.block_endpoints`: prefixes of paths. */
+  readonly blockEndpoints: readonly string[];
+  /** `http_config.allow_write_http_from`: CIDR blocks. If empty, any address may write. */
+  readonly allowWriteHttpFrom: readonly string[];
+  readonly clientLimits: ClientLimitSettings;
+  /** `limits.kv_max_value_size`, bytes. */
+  readonly kvMaxValueBytes: number;
+  /** `limits.txn_max_req_len`, bytes. */
+  readonly txnMaxBytes: number;
+  /** `default_query_time`, milliseconds. */
+  readonly defaultQueryTimeMs: number;
+  /** `max_query_time`, milliseconds. */
+  readonly maxQueryTimeMs: number;
+  /** `unix_sockets`: ownership and permissions of Unix sockets. */
+  readonly unixSocket: SocketAccess;
+  /** `disable_http_unprintable_char_filter`: allow writing keys that contain control characters. */
+  readonly disableUnprintableCharFilter: boolean;
+  /**
+   * `translate_wan_addrs`: report WAN addresses for nodes and services in other datacenters, and
+   * indicate this in a response header.
+   */
+  readonly translateWanAddrs: boolean;
+  /** `discovery_max_stale`, milliseconds; 0: off. */
+  readonly discoveryMaxStaleMs: number;
+}
+
+/** The agent's ACL operations. Implemented by the `node` module. */
+export interface AgentAclService {
+  /**
+   * Resolves a token to its authorizer. Rejects with `permission-denied` if the token is unknown.
+   */
+  authorizer(token: string): Promise<Authorizer>;
+  /** Sets one of the agent's tokens. Rejects with `not-found` if `name` is unknown. */
+  setToken(name: string, token: string): Promise<void>;
+}
+
+export interface HttpOptions {
+  readonly backend: Backend;
+  readonly agent: AgentApi;
+  /** If omitted, all requests are allowed. */
+  readonly access?: AgentAclService | undefined;
+  /** Who may use privileged routes. Omitted: every caller. */
+  readonly callers?: CallerPolicy | undefined;
+  /** If omitted, the `cached` parameter is ignored. */
+  readonly cache?: AgentReadCache | undefined;
+  readonly config: HttpConfig;
+  readonly platform: Pick<Platform, "clock" | "random" | "log" | "metrics" | "audit">;
+  /** `ip:port`, `[ip6]:port` or `unix:///path`; port 0 for any. */
+  readonly listenAddresses: readonly string[];
+  /** Optional HTTPS listeners. At least one HTTP or HTTPS address is required. */
+  readonly secure?: HttpsOptions | undefined;
+}
+
+export interface HttpServer extends AsyncDisposable {
+  /** The bound HTTP addresses with their actual ports, in the order of `listenAddresses`. */
+  readonly addresses: readonly string[];
+  /** The bound HTTPS addresses. */
+  readonly secureAddresses: readonly string[];
+  /**
+   * Replaces the TLS credentials for new connections. Throws `config` and keeps the old credentials
+   * if the new ones are invalid.
+   */
+  changeCredentials(credentials: Credentials): void;
+  /** Updates the per-client limits. */
+  limitClients(settings: ClientLimitSettings): void;
+}

@@ -1,0 +1,68 @@
+import type { IncomingMessage, ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import type { Clock } from "../../lib/platform/index.ts";
+import { probeHalfOpen, nextProbeByte } from "./half-open.ts";
+import { MAX_PIPELINED_REQUESTS } from "./limits.ts";
+
+interface ConnectionQueue {
+  /** The response in progress. */
+  current: ServerResponse | undefined;
+  readonly waiting: { readonly response: ServerResponse; readonly run: () => void }[];
+}
+
+const withSuccessor = new WeakSet<ServerResponse>();
+
+/** Returns whether another pipelined request is waiting behind this response. */
+export function hasSuccessor(response: ServerResponse): boolean {
+  return withSuccessor.has(response);
+}
+
+/**
+ * Handles the requests of each connection one at a time and in order, as Go's server does. Node
+ * starts pipelined requests immediately, so a read could otherwise miss a preceding write.
+ */
+export class RequestSequencer {
+  readonly #queues = new WeakMap<Socket, ConnectionQueue>();
+  readonly #clock: Clock;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  enqueue(request: IncomingMessage, response: ServerResponse, run: () => void): void {
+    const { socket } = request;
+    const queue = this.#getQueue(socket);
+    response.once("close", () => this.#advance(queue, socket));
+    if (queue.current !== undefined) {
+      withSuccessor.add(queue.waiting.at(-1)?.response ?? queue.current);
+      queue.waiting.push({ response, run });
+      // Deferred, because node:http resumes the socket at the end of each request in this chunk.
+      if (queue.waiting.length >= MAX_PIPELINED_REQUESTS) queueMicrotask(() => pauseIfFull(queue, socket));
+    } else {
+      queue.current = response;
+      run();
+    }
+  }
+
+  #getQueue(socket: Socket): ConnectionQueue {
+    const known = this.#queues.get(socket);
+    if (known !== undefined) return known;
+    const queue: ConnectionQueue = { current: undefined, waiting: [] };
+    this.#queues.set(socket, queue);
+    socket.on("resume", () => pauseIfFull(queue, socket));
+    socket.once("end", () => probeHalfOpen(socket, this.#clock, () => (queue.current === undefined ? undefined : nextProbeByte(queue.current))));
+    return queue;
+  }
+
+  #advance(queue: ConnectionQueue, socket: Socket): void {
+    const next = queue.waiting.shift();
+    if (queue.waiting.length === MAX_PIPELINED_REQUESTS - 1) socket.resume();
+    queue.current = socket.destroyed ? undefined : next?.response;
+    if (queue.current !== undefined) next?.run();
+  }
+}
+
+/** node:http applies backpressure only for unsent responses, not for requests behind a slow one. */
+function pauseIfFull(queue: ConnectionQueue, socket: Socket): void {
+  if (queue.waiting.length >= MAX_PIPELINED_REQUESTS) socket.pause();
+}

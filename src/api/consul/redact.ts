@@ -1,0 +1,22 @@
+/** Legacy ACL endpoints identify a token by its secret. */
+const BY_SECRET = /^(\/v1\/acl\/(?:create|update|destroy|info|clone)\/)([^/?]+)/;
+/**
+ * Current ACL endpoints take an accessor ID, but users sometimes pass the secret by mistake. The
+ * first 8 characters are enough to identify the token.
+ */
+const BY_ID = /^(\/v1\/acl\/token\/[^/?]{0,8})([^/?]+)/;
+
+/**
+ * Redacts tokens from a request path or URL for logging. If `found` is true, the request succeeded,
+ * so its accessor ID is not a secret.
+ */
+export function redactUrlTokens(path: string, found = false): string {
+  const redacted = path.replace(/([?&;]token=)[^&;]*/g, "$1<hidden>").replace(BY_SECRET, "$1<hidden>");
+  return found ? redacted : redacted.replace(BY_ID, "$1<hidden>");
+}
+
+/** Redacts the token in `path` from an error message, which may repeat it. */
+export function redactErrorTokens(message: string, path: string): string {
+  const named = (BY_SECRET.exec(path) ?? BY_ID.exec(path))?.[0].split("/").at(-1) ?? "";
+  return named === "" ? message : message.replaceAll(named, "<hidden>");
+}

@@ -1,0 +1,108 @@
+import { STATUS_CODES } from "node:http";
+import { type Clock, httpDate } from "../../lib/platform/index.ts";
+import { type RouteResponse, formatBody } from "./route-response.ts";
+import type { HttpContext } from "./context.ts";
+import { gzipCached } from "./gzip.ts";
+import { formatHeaderLines } from "./header-value.ts";
+import { LIST_CACHE_BYTES } from "./limits.ts";
+
+/** A serialized response. A short body is included in `head`. */
+export interface EncodedResponse {
+  readonly head: Buffer;
+  readonly body: Uint8Array | undefined;
+}
+
+/** The formatting and compression that the client requested. */
+export interface ResponseFormat {
+  readonly pretty: boolean;
+  readonly zip: boolean;
+}
+
+/** A promise while a large body is being compressed, or `undefined` for a streaming body. */
+type EncodeResult = EncodedResponse | Promise<EncodedResponse> | undefined;
+
+/**
+ * Serializes responses. Consecutive identical responses, such as those to blocking queries woken by
+ * the same change, are serialized only once.
+ */
+export class ResponseEncoder {
+  readonly #extraHeaders: string;
+  readonly #date: HttpDate;
+  #last: { readonly answer: RouteResponse; readonly manner: ResponseFormat; readonly date: string; readonly made: EncodeResult } | undefined;
+
+  constructor({ routeContext, responseOptions }: HttpContext) {
+    this.#extraHeaders = formatHeaderLines(responseOptions.extraHeaders);
+    this.#date = new HttpDate(routeContext.platform.clock);
+  }
+
+  /** Serializes a response. Throws if the body cannot be formatted. */
+  write(answer: RouteResponse, format: ResponseFormat): EncodeResult {
+    const date = this.#date.text;
+    const last = this.#last;
+    const { pretty, zip } = format;
+    if (last?.date === date && last.manner.pretty === pretty && last.manner.zip === zip && isSameResponse(last.answer, answer)) return last.made;
+    const text = formatBody(answer, pretty);
+    const made = this.#encode(answer, text, zip);
+    const isLong = (typeof text === "string" || text instanceof Uint8Array) && text.length > LIST_CACHE_BYTES;
+    // Do not keep a large body in memory.
+    this.#last = isLong ? undefined : { answer, manner: format, date, made };
+    return made;
+  }
+
+  #encode(answer: RouteResponse, text: RouteResponse["body"], zip: boolean): EncodeResult {
+    if (text === undefined) return { head: this.#encodeHead(answer, 0, ""), body: undefined };
+    if (typeof text !== "string" && !(text instanceof Uint8Array)) return undefined;
+    if (zip) return this.#encodeGzipped(answer, text);
+    if (text instanceof Uint8Array) return { head: this.#encodeHead(answer, text.length, ""), body: text };
+    const bytes = Buffer.byteLength(text);
+    if (bytes !== text.length) return { head: this.#encodeHead(answer, bytes, ""), body: Buffer.from(text) };
+    return { head: Buffer.from(this.#formatHead(answer, bytes, "") + text, "latin1"), body: undefined };
+  }
+
+  #encodeGzipped(answer: RouteResponse, text: string | Uint8Array): EncodeResult {
+    const written = (body: Uint8Array | undefined): EncodedResponse => ({ head: this.#encodeHead(answer, body?.length ?? 0, "gzip"), body });
+    if (text.length === 0) return written(undefined);
+    const zipped = gzipCached(text);
+    return zipped instanceof Promise ? zipped.then(written) : written(zipped);
+  }
+
+  #encodeHead(answer: RouteResponse, bytes: number, encoding: string): Buffer {
+    return Buffer.from(this.#formatHead(answer, bytes, encoding), "latin1");
+  }
+
+  #formatHead(answer: RouteResponse, bytes: number, encoding: string): string {
+    let head = `HTTP/1.1 ${answer.status} ${STATUS_CODES[answer.status] ?? "Unknown"}\r\n`;
+    if (encoding !== "") head += `Content-Encoding: ${encoding}\r\n`;
+    if (answer.contentType !== "") head += `Content-Type: ${answer.contentType}\r\n`;
+    head += "Vary: Accept-Encoding\r\n";
+    head += formatHeaderLines(answer.headers) + this.#extraHeaders;
+    return `${head}Content-Length: ${bytes}\r\nDate: ${this.#date.text}\r\n\r\n`;
+  }
+}
+
+function isSameResponse(a: RouteResponse, b: RouteResponse): boolean {
+  if (a === b) return true;
+  if (a.body !== b.body || a.status !== b.status || a.contentType !== b.contentType || a.json !== b.json) return false;
+  return a.headers.length === b.headers.length && a.headers.every((part, at) => part === b.headers[at]);
+}
+
+/** Caches the value of the `Date` header for one second. */
+class HttpDate {
+  readonly #clock: Clock;
+  #text = "";
+  #second = -1;
+
+  constructor(clock: Clock) {
+    this.#clock = clock;
+  }
+
+  get text(): string {
+    const now = this.#clock.wall();
+    const second = Math.floor(now / 1000);
+    if (second !== this.#second) {
+      this.#second = second;
+      this.#text = httpDate(now);
+    }
+    return this.#text;
+  }
+}

@@ -1,0 +1,51 @@
+import type { RouteResponse } from "../route-response.ts";
+import { emptyResponse, jsonResponse } from "../route-response.ts";
+import type { Call } from "../call.ts";
+import { rejectNamespace } from "../reads.ts";
+import { queryParam, NO_BODY, type Route, type RouteContext } from "../route.ts";
+
+/** Describes a kind of local registration: services or checks. */
+interface LocalResource {
+  readonly what: "service" | "check";
+  /** Returns the entries that match the filter, as JSON. */
+  list(context: RouteContext, filter: string): string;
+  remove(context: RouteContext, id: string): Promise<void>;
+  readonly id: Route["parameters"][number];
+  /** Suffix for the route summary that names what else is deregistered. */
+  readonly along: string;
+}
+
+/** Creates the list and deregister routes for local services or checks. */
+export function createLocalRoutes({ what, list, remove, id, along }: LocalResource): { readonly listRoute: Route; readonly deregisterRoute: Route } {
+  const listed: Route = {
+    method: "GET",
+    path: `/v1/agent/${what}s`,
+    about: `List the ${what}s of this agent`,
+    parameters: [queryParam("filter", "text", `A filter expression that ${what}s must match`)],
+    body: NO_BODY,
+    answers: { 200: `${what === "service" ? "Services" : "Checks"} by id`, 500: "The filter is invalid" },
+    handle(call, context): RouteResponse {
+      rejectNamespace(call);
+      return jsonResponse(list(context, call.query.get("filter")));
+    },
+  };
+  const takenOut: Route = {
+    method: "PUT",
+    path: `/v1/agent/${what}/deregister/*id`,
+    about: `Deregister a ${what}${along}`,
+    parameters: [id],
+    body: NO_BODY,
+    answers: { 200: "The entry is no longer registered" },
+    async handle(call, context): Promise<RouteResponse> {
+      rejectNamespace(call);
+      await remove(context, call.name);
+      return emptyResponse(200);
+    },
+  };
+  return { listRoute: listed, deregisterRoute: takenOut };
+}
+
+/** Uses the request's token unless the definition specifies its own. */
+export function withToken<T extends { readonly token: string }>(definition: T, call: Call): T {
+  return definition.token === "" ? { ...definition, token: call.token } : definition;
+}

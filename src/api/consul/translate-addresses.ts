@@ -1,0 +1,38 @@
+import {
+  getPreferredAddress,
+  type CatalogNode,
+  type CheckedInstance,
+  nodeAddresses,
+  getEffectivePort,
+  type ServiceInstance,
+  type ServiceWithNode,
+  serviceAddresses,
+} from "../../model/index.ts";
+import type { RouteContext } from "./route.ts";
+
+/**
+ * Returns whether results from `datacenter` should use WAN addresses (`translate_wan_addrs`). An
+ * empty name means the local datacenter. Consul 1.8.7 translates catalog, health and prepared query
+ * results, but not transactions or UI endpoints.
+ */
+export function needsWanTranslation(context: RouteContext, datacenter: string): boolean {
+  return context.config.translateWanAddrs && datacenter !== "" && datacenter !== context.config.datacenter;
+}
+
+export function translateNode(node: CatalogNode): CatalogNode {
+  return { ...node, address: getPreferredAddress(nodeAddresses(node, true)) };
+}
+
+export function translateService(service: ServiceInstance): ServiceInstance {
+  return { ...service, address: getPreferredAddress(serviceAddresses(service, true)), port: getEffectivePort(service, true) };
+}
+
+/** Translates the node and service addresses of an instance. */
+export function translateInstance<T extends ServiceWithNode | CheckedInstance>(instance: T): T {
+  return { ...instance, node: translateNode(instance.node), service: translateService(instance.service) };
+}
+
+/** Applies `translate` to each item if results from `datacenter` need translation. */
+export function translateIfRemote<T>(context: RouteContext, datacenter: string, list: readonly T[], translate: (one: T) => T): readonly T[] {
+  return needsWanTranslation(context, datacenter) ? list.map(translate) : list;
+}

@@ -1,0 +1,78 @@
+import type { ClusterEvent, EngineRequest, EngineResponse, LogSource, ProgrammedNetwork, TaskLogOptions, TaskLogs } from "../../model/index.ts";
+import type { CallerPolicy } from "../callers/index.ts";
+
+/** This node's local view of the swarm, as reported by `GET /info`. */
+export interface LocalSwarm {
+  /**
+   * `inactive`: not in a swarm. `locked`: waiting for `swarm unlock`. `pending`: joining. `error`:
+   * see the `error` field.
+   */
+  readonly state: "inactive" | "pending" | "active" | "error" | "locked";
+  /** Empty outside a swarm. */
+  readonly nodeId: string;
+  /** This node's advertised address, without a port. */
+  readonly nodeAddress: string;
+  /** Whether this node is a manager and can serve cluster requests. */
+  readonly manager: boolean;
+  readonly error: string;
+  /** Shown by `docker info` on a manager. */
+  readonly warning?: string | undefined;
+  /** The known managers, including this node, with the port that `swarm join` uses. */
+  readonly managers: readonly { readonly nodeId: string; readonly address: string }[];
+}
+
+/**
+ * The node operations that the Engine API needs. Implemented by the `node` module. API errors are
+ * returned as responses with a `{ message }` body. Methods reject with a `KvorumError` only if
+ * there is no response: `no-leader`, `unavailable` or `timeout`.
+ */
+export interface SwarmNodeApi {
+  state(): LocalSwarm;
+  /** Who may use this listener. Omitted: every caller. */
+  callers?(): CallerPolicy;
+  /** Returns a copy that uses `token` instead of the agent's token. Absent if ACLs are disabled. */
+  withToken?(token: string): SwarmNodeApi;
+  /**
+   * Rejects with `permission-denied` unless the token has this access to the node's containers. If
+   * absent, access is allowed.
+   */
+  checkHost?(access: "read" | "write"): Promise<void>;
+  /** Like `checkHost`, for reading cluster events or changing this node's swarm membership. */
+  checkSwarm?(action: "events" | "membership"): Promise<void>;
+  /**
+   * Returns the token's accessor ID for the audit log, or an empty string if the token is unknown.
+   * Absent if ACLs are disabled.
+   */
+  accessorId?(): Promise<string>;
+  /** Forwards a cluster request to the leader. Called only on managers. */
+  request(request: EngineRequest): Promise<EngineResponse>;
+  /** Handles `POST /swarm/init`. The response body is the node ID. */
+  init(request: EngineRequest): Promise<EngineResponse>;
+  /** `POST /swarm/join` */
+  join(request: EngineRequest): Promise<EngineResponse>;
+  /** `POST /swarm/leave` */
+  leave(options: { readonly force: boolean }): Promise<EngineResponse>;
+  /** `POST /swarm/unlock`; the body is `{ UnlockKey }`. */
+  unlock(request: EngineRequest): Promise<EngineResponse>;
+  /**
+   * Streams task logs from all nodes until they end or, with `follow`, until `signal` aborts.
+   * Unresponsive nodes are reported in the stream. Rejects with `unavailable` if the leader
+   * changes. Called only on managers.
+   */
+  logs(of: LogSource, options: { readonly wish: TaskLogOptions; readonly signal: AbortSignal }): AsyncIterable<TaskLogs>;
+  /**
+   * Returns a table's index once it exceeds `minIndex` or `maxWaitMs` elapses. Returns immediately
+   * if `minIndex` is 0. Called only on managers.
+   */
+  index(table: "services" | "tasks" | "nodes", wait: { readonly minIndex: number; readonly maxWaitMs: number; readonly signal: AbortSignal }): Promise<number>;
+  /**
+   * Returns this node's data plane state for a network, or `undefined` if no local container uses
+   * it or the node has no overlay networking.
+   */
+  programmed?(networkId: string): Promise<ProgrammedNetwork | undefined>;
+  /**
+   * Registers a listener for changes to cluster objects. It is called only while this node is a
+   * manager.
+   */
+  onEvent(listener: (event: ClusterEvent) => void): void;
+}

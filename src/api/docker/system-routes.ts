@@ -1,0 +1,33 @@
+import type { Logger, Platform } from "../../lib/platform/index.ts";
+import type { KvorumError } from "../../lib/util/errors.ts";
+import type { EngineResponse } from "../../model/index.ts";
+import { engineApiResponse } from "./response.ts";
+import type { EventLog } from "./events/log.ts";
+import { getSystemInfo } from "./info.ts";
+import type { NodeEngine } from "./node-engine.ts";
+import type { SwarmNodeApi } from "./interfaces.ts";
+import { getFallbackVersion } from "./without-engine.ts";
+
+/** The dependencies of Engine API request handlers. */
+export interface EngineApiContext {
+  /** `undefined` if this node has no engine. */
+  readonly engine: NodeEngine | undefined;
+  /** The permission error, if the engine is hidden from this request. */
+  readonly hidden?: KvorumError;
+  readonly port: SwarmNodeApi;
+  /** Cluster events observed while this node is a manager. */
+  readonly events: EventLog;
+  readonly platform: Platform;
+  readonly logger: Logger;
+}
+
+export interface SystemRequest {
+  readonly version: string;
+  readonly query: string;
+}
+
+/** Handlers for node-level endpoints, which combine data from the engine and the agent. */
+export const SYSTEM_ROUTES: Readonly<Record<string, (context: EngineApiContext, asked: SystemRequest) => Promise<EngineResponse>>> = {
+  "GET /info": async ({ engine, hidden, port }, { version }) => engineApiResponse(200, await getSystemInfo(hidden ?? engine, port, version)),
+  "GET /version": async ({ engine }) => engineApiResponse(200, (await engine?.version().catch(() => undefined)) ?? getFallbackVersion()),
+};

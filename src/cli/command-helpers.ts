@@ -1,0 +1,47 @@
+import type { Client } from "../api/client/index.ts";
+import { KvorumError } from "../lib/util/errors.ts";
+import { FileError } from "../lib/util/file-error.ts";
+import { createClientFromFlags } from "./api-flags.ts";
+import type { Terminal } from "./command.ts";
+import type { Flags } from "./flags.ts";
+
+/**
+ * Runs a task with an API client, then closes the client. On an operational error, prints it with
+ * the prefix `fault` and returns exit code 1.
+ */
+export async function withApiClient(
+  { flags, terminal, fault }: { readonly flags: Flags; readonly terminal: Terminal; readonly fault: string },
+  task: (client: Client) => Promise<number>,
+): Promise<number> {
+  let client: Client;
+  try {
+    client = await createClientFromFlags(flags, terminal);
+  } catch (error) {
+    return reportCommandError(error, "Error connecting to Consul agent", terminal);
+  }
+  try {
+    return await task(client);
+  } catch (error) {
+    return reportCommandError(error, fault, terminal);
+  } finally {
+    client[Symbol.dispose]();
+  }
+}
+
+/** Prints an operational error on one line and returns exit code 1. Rethrows any other error. */
+export function reportCommandError(error: unknown, fault: string, terminal: Terminal): number {
+  if (!(error instanceof KvorumError || error instanceof FileError)) throw error;
+  terminal.error(`${fault}: ${error.message}`);
+  return 1;
+}
+
+/** Returns Consul's error message for too many arguments. */
+export function formatTooManyArguments(flags: Flags, expected: string): string {
+  return `Too many arguments (expected ${expected}, got ${flags.rest.length})`;
+}
+
+/** Prints a line to standard error and returns exit code 1. */
+export function failCommand(terminal: Terminal, line: string): number {
+  terminal.error(line);
+  return 1;
+}

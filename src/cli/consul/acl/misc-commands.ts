@@ -1,0 +1,103 @@
+import { isJsonObject, writeJson } from "../../../lib/util/json.ts";
+import { CLIENT_FLAGS, SERVER_FLAGS } from "../../api-flags.ts";
+import { withApiClient, failCommand } from "../../command-helpers.ts";
+import type { Command } from "../../command.ts";
+import { readTextArgument, readSecretArgument } from "../../input.ts";
+import { ACL_API_FLAGS } from "./resources.ts";
+import { OUTPUT_FLAGS, printAclResource } from "./format.ts";
+import { TOKEN } from "./token.ts";
+
+export const bootstrap: Command = {
+  usage: "acl bootstrap [options]",
+  help: "Creates the initial management token, which has unrestricted access. It can be run only once.\n\n    $ kvorum acl bootstrap",
+  api: ACL_API_FLAGS,
+  flags: OUTPUT_FLAGS,
+  run: (flags, terminal) =>
+    withApiClient({ flags, terminal, fault: "Failed ACL bootstrapping" }, async (client) => {
+      const token = await client.json("PUT", "/v1/acl/bootstrap");
+      if (isJsonObject(token)) printAclResource(token, TOKEN.layout, { flags, terminal });
+      return 0;
+    }),
+};
+
+const AGENT_TOKEN_TYPES = new Set(["default", "agent", "master", "agent_master", "replication"]);
+
+export const setAgentToken: Command = {
+  usage: "acl set-agent-token [options] TYPE TOKEN",
+  help: "Sets one of an agent's ACL tokens. The token is lost on restart unless acl.enable_token_persistence is set. TYPE is default\n(requests without a token), agent (the agent's internal operations), master (access to the agent while no server is\navailable) or replication. TOKEN may be @FILE, or - for standard input.\n\n    $ kvorum acl set-agent-token agent 741a244f-e09d-fbad-5cb4-8336d1863d3f\n    $ kvorum acl set-agent-token agent @agent.token",
+  api: ACL_API_FLAGS,
+  async run(flags, terminal) {
+    const [kind = "", token] = flags.rest;
+    if (kind === "" && token === undefined) return failCommand(terminal, "Error! Missing TYPE and TOKEN arguments");
+    if (token === undefined) return failCommand(terminal, "Error! Missing TOKEN argument");
+    if (!AGENT_TOKEN_TYPES.has(kind)) return failCommand(terminal, "Unknown token type");
+    return withApiClient({ flags, terminal, fault: "Failed to set ACL token" }, async (client) => {
+      await client.ask("PUT", `/v1/agent/token/${kind === "master" ? "agent_master" : kind}`, { body: writeJson({ Token: await readSecretArgument(token, terminal) }) });
+      terminal.print(`ACL token ${JSON.stringify(kind)} set successfully`);
+      return 0;
+    });
+  },
+};
+
+export const translateRules: Command = {
+  usage: "acl translate-rules [options] RULES",
+  help: "Translates legacy rules (before Consul 1.4) to the current syntax. RULES is the rule text, @FILE, or - for standard input.\n\n    $ kvorum acl translate-rules @old.hcl",
+  api: ACL_API_FLAGS,
+  flags: [
+    { name: "token-accessor", kind: "bool", help: "Treats RULES as the AccessorID of a token whose rules are translated." },
+    { name: "token-secret", kind: "bool", help: "Treats RULES as the SecretID of a token whose rules are translated." },
+  ],
+  async run(flags, terminal) {
+    const [input] = flags.rest;
+    if (input === undefined) return failCommand(terminal, "Missing required argument: RULES");
+    return withApiClient({ flags, terminal, fault: "Failed to translate rules" }, async (client) => {
+      const byToken = flags.bool("token-accessor") || flags.bool("token-secret");
+      const response = byToken
+        ? await client.ask("GET", `/v1/acl/rules/translate/${flags.bool("token-secret") ? await lookUpAccessorId(input) : input}`)
+        : await client.ask("POST", "/v1/acl/rules/translate", { body: await readTextArgument(input, terminal) });
+      terminal.print(response.body.toString("utf8"));
+      return 0;
+
+      async function lookUpAccessorId(secret: string): Promise<string> {
+        const token = await client.json("GET", "/v1/acl/token/self", { query: { token: secret } });
+        return isJsonObject(token) ? String(token["AccessorID"]) : "";
+      }
+    });
+  },
+};
+
+export const login: Command = {
+  usage: "login -method NAME -bearer-token-file FILE -token-sink-file FILE [options]",
+  help: "Exchanges a bearer token for an ACL token using an auth method, and writes the ACL token to a file.\n\n    $ kvorum login -method staff -bearer-token-file staff.jwt -token-sink-file ~/.kvorum-token",
+  api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
+  flags: [
+    { name: "bearer-token-file", kind: "string", help: "File that contains the bearer token to log in with." },
+    { name: "meta", kind: "strings", value: "value", help: "Metadata to set on the token, as key=value. May be specified multiple times." },
+    { name: "method", kind: "string", help: "Name of the auth method." },
+    { name: "token-sink-file", kind: "string", help: "File to write the token to. It is readable only by its owner." },
+  ],
+  async run(flags, terminal) {
+    for (const name of ["method", "token-sink-file", "bearer-token-file"]) {
+      if (flags.string(name) === "") return failCommand(terminal, `Missing required '-${name}' flag`);
+    }
+    return withApiClient({ flags, terminal, fault: "Error logging in" }, async (client) => {
+      const bearer = (await readTextArgument(`@${flags.string("bearer-token-file")}`, terminal)).trim();
+      const meta = Object.fromEntries(flags.strings("meta").map((pair) => [pair.split("=")[0] ?? "", pair.slice(pair.indexOf("=") + 1)]));
+      const token = await client.json("POST", "/v1/acl/login", { body: writeJson({ AuthMethod: flags.string("method"), BearerToken: bearer, Meta: meta }) });
+      const { writePrivateFile: writePrivate } = await import("./sink.ts");
+      await writePrivate(flags.string("token-sink-file"), isJsonObject(token) ? String(token["SecretID"]) : "");
+      return 0;
+    });
+  },
+};
+
+export const logout: Command = {
+  usage: "logout [options]",
+  help: "Deletes the token used for the request. The token must have been created by login.\n\n    $ kvorum logout -token-file ~/.kvorum-token",
+  api: [...CLIENT_FLAGS, ...SERVER_FLAGS],
+  run: (flags, terminal) =>
+    withApiClient({ flags, terminal, fault: "Error destroying token" }, async (client) => {
+      await client.ask("POST", "/v1/acl/logout");
+      return 0;
+    }),
+};

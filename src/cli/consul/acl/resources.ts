@@ -1,0 +1,154 @@
+import { type Client, StatusError } from "../../../api/client/index.ts";
+import { KvorumError } from "../../../lib/util/errors.ts";
+import { isJsonObject, type JsonObject, type JsonValue, writeJson } from "../../../lib/util/json.ts";
+import { ANONYMOUS_TOKEN_ID, MANAGEMENT_POLICY_ID } from "../../../model/index.ts";
+import { CLIENT_FLAGS, NAMESPACE_FLAG, SERVER_FLAGS } from "../../api-flags.ts";
+import { withApiClient, failCommand, reportCommandError } from "../../command-helpers.ts";
+import type { Command } from "../../command.ts";
+import type { FlagSpec, Flags } from "../../flags.ts";
+import { OUTPUT_FLAGS, type AclOutputContext, printAclResourceList, printAclResource, toObjectList, type AclResourceLayout, toDisplayText } from "./format.ts";
+
+export const ACL_API_FLAGS: readonly FlagSpec[] = [...CLIENT_FLAGS, ...SERVER_FLAGS];
+
+/** Describes a type of ACL resource for the generic list, read and delete commands. */
+export interface AclResourceKind {
+  /** Subcommand name, such as `policy` in `acl policy`. */
+  readonly subcommand: string;
+  /** Name used in Consul's messages. */
+  readonly name: string;
+  readonly itemPath: string;
+  readonly listPath: string;
+  /** Field that identifies the resource in API paths. */
+  readonly key: "ID" | "AccessorID" | "Name";
+  /** Field used as the heading of each entry in list output. */
+  readonly listedBy: "ID" | "Name";
+  readonly layout: AclResourceLayout;
+}
+
+export const createIdFlag = (kind: AclResourceKind): FlagSpec => ({ name: "id", kind: "string", help: `${kind.key} of the ${kind.name}, or a unique prefix of it.` });
+export const createNameFlag = (kind: AclResourceKind): FlagSpec => ({ name: "name", kind: "string", help: `Name of the ${kind.name}.` });
+
+/** Aliases that Consul's commands accept for built-in IDs. */
+const BUILT_IN: Readonly<Record<string, string>> = {
+  "token anonymous": ANONYMOUS_TOKEN_ID,
+  "policy global-management": MANAGEMENT_POLICY_ID,
+};
+
+/**
+ * Resolves `-id` or `-name` to a resource key. Rejects with Consul's error message unless exactly
+ * one resource matches.
+ */
+export async function resolveResourceKey(client: Client, kind: AclResourceKind, flags: Flags): Promise<string> {
+  const id = flags.string("id");
+  const name = flags.string("name");
+  if (kind.key === "Name") return name;
+  if (id.length === 36) return id;
+  const builtIn = BUILT_IN[`${kind.name} ${id}`];
+  if (builtIn !== undefined) return builtIn;
+  const rows = toObjectList(await client.json("GET", kind.listPath));
+  const found = rows.filter((row) => (id === "" ? toDisplayText(row["Name"]) === name : toDisplayText(row[kind.key]).startsWith(id)));
+  const [only] = found;
+  if (only !== undefined && found.length === 1) return toDisplayText(only[kind.key]);
+  const what = id === "" ? `with name ${name}` : `ID with prefix: ${id}`;
+  const why = found.length > 1 ? `multiple ${kind.name} IDs with prefix: ${id}` : `No such ${kind.name} ${what}`;
+  throw new KvorumError("not-found", why);
+}
+
+export function createAclListCommand(
+  kind: AclResourceKind,
+  printAll: (rows: readonly JsonObject[], output: AclOutputContext) => void = (rows, output) => printAclResourceList(rows, kind.listedBy, kind.layout, output),
+): Command {
+  return {
+    usage: `acl ${kind.subcommand} list [options]`,
+    help: `Lists the ${kind.name} rows of the cluster.`.replace("policy rows", "policies").replace(/ rows/, "s"),
+    api: ACL_API_FLAGS,
+    flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG],
+    run: (flags, terminal) =>
+      withApiClient({ flags, terminal, fault: `Failed to retrieve the ${kind.name} list` }, async (client) => {
+        printAll(toObjectList(await client.json("GET", kind.listPath)), { flags, terminal });
+        return 0;
+      }),
+  };
+}
+
+export function createAclReadCommand(kind: AclResourceKind, extraFlags: readonly FlagSpec[] = [], pathOf?: (flags: Flags) => string | undefined): Command {
+  const byId = kind.key === "Name" ? [] : [createIdFlag(kind)];
+  const byName = kind.listedBy === "Name" ? [createNameFlag(kind)] : [];
+  return {
+    usage: `acl ${kind.subcommand} read [options]`,
+    help: `Prints one ${kind.name}.`,
+    api: ACL_API_FLAGS,
+    flags: [...OUTPUT_FLAGS, NAMESPACE_FLAG, ...byId, ...byName, ...extraFlags],
+    async run(flags, terminal) {
+      const path = pathOf?.(flags);
+      const fault = path === undefined ? validateSelector(kind, flags) : undefined;
+      if (fault !== undefined) return failCommand(terminal, fault);
+      if (path !== undefined)
+        return withApiClient({ flags, terminal, fault: `Error reading ${kind.name}` }, (client) => readAclResource(client, kind, path, { flags, terminal }));
+      return found({ flags, terminal }, kind, (client, key) => readAclResource(client, kind, `${kind.itemPath}/${encodeURIComponent(key)}`, { flags, terminal }));
+    },
+  };
+}
+
+async function readAclResource(client: Client, kind: AclResourceKind, path: string, { flags, terminal }: AclOutputContext): Promise<number> {
+  try {
+    const row = await client.json("GET", path);
+    if (isJsonObject(row)) printAclResource(row, kind.layout, { flags, terminal });
+    return 0;
+  } catch (error) {
+    if (error instanceof StatusError && error.status === 404) return failCommand(terminal, `${capitalize(kind.name)} not found with ${describeSelector(flags)}`);
+    return reportCommandError(error, `Error reading ${kind.name} ${JSON.stringify(path.slice(path.lastIndexOf("/") + 1))}`, terminal);
+  }
+}
+
+export function createAclDeleteCommand(kind: AclResourceKind): Command {
+  return {
+    usage: `acl ${kind.subcommand} delete [options]`,
+    help: `Removes one ${kind.name}.`,
+    api: ACL_API_FLAGS,
+    flags: [NAMESPACE_FLAG, ...(kind.key === "Name" ? [] : [createIdFlag(kind)]), ...(kind.listedBy === "Name" ? [createNameFlag(kind)] : [])],
+    async run(flags, terminal) {
+      const fault = validateSelector(kind, flags);
+      if (fault !== undefined) return failCommand(terminal, fault);
+      return found({ flags, terminal }, kind, async (client, key) => {
+        await client.ask("DELETE", `${kind.itemPath}/${encodeURIComponent(key)}`);
+        terminal.print(`${capitalize(kind.name)} "${key}" deleted successfully`);
+        return 0;
+      });
+    },
+  };
+}
+
+/** Writes a resource and prints the stored result. */
+export async function writeAclResource(
+  client: Client,
+  kind: AclResourceKind,
+  { path, body }: { readonly path: string; readonly body: JsonObject },
+  output: AclOutputContext,
+): Promise<number> {
+  const row: JsonValue = await client.json("PUT", path, { body: writeJson(body) });
+  if (isJsonObject(row)) printAclResource(row, kind.layout, output);
+  return 0;
+}
+
+/** Resolves the resource specified by the flags and runs a task with its key. */
+export function found({ flags, terminal }: AclOutputContext, kind: AclResourceKind, task: (client: Client, key: string) => Promise<number>): Promise<number> {
+  return withApiClient({ flags, terminal, fault: `Error reading ${kind.name}` }, async (client) => {
+    let key: string;
+    try {
+      key = await resolveResourceKey(client, kind, flags);
+    } catch (error) {
+      return reportCommandError(error, `Error determining ${kind.name} ID`, terminal);
+    }
+    return task(client, key);
+  });
+}
+
+const capitalize = (text: string): string => `${text[0]?.toUpperCase()}${text.slice(1)}`;
+const describeSelector = (flags: Flags): string => (flags.string("id") === "" ? `name "${flags.string("name")}"` : `ID "${flags.string("id")}"`);
+
+function validateSelector(kind: AclResourceKind, flags: Flags): string | undefined {
+  if (flags.string("id") !== "" || flags.string("name") !== "" || flags.bool("self")) return undefined;
+  if (kind.key === "Name") return "Must specify the -name parameter";
+  return kind.listedBy === "Name" ? "Must specify either the -id or -name parameters" : "Must specify the -id parameter";
+}

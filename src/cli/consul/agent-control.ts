@@ -1,0 +1,32 @@
+import { CLIENT_FLAGS } from "../api-flags.ts";
+import { withApiClient, failCommand } from "../command-helpers.ts";
+import { type Command, formatCommandHelp } from "../command.ts";
+
+export const leave: Command = {
+  usage: "leave [options]",
+  help: "Gracefully removes an agent from its cluster and stops it.",
+  api: CLIENT_FLAGS,
+  async run(flags, terminal) {
+    if (flags.rest.length > 0) {
+      terminal.write(formatCommandHelp(leave));
+      return failCommand(terminal, `Error found unexpected args: [${flags.rest.join(" ")}]`);
+    }
+    return withApiClient({ flags, terminal, fault: "Error leaving" }, async (client) => {
+      await client.ask("PUT", "/v1/agent/leave");
+      terminal.print("Graceful leave complete");
+      return 0;
+    });
+  },
+};
+
+export const reload: Command = {
+  usage: "reload [options]",
+  help: "Reloads an agent's configuration. This is equivalent to sending it SIGHUP.",
+  api: CLIENT_FLAGS,
+  run: (flags, terminal) =>
+    withApiClient({ flags, terminal, fault: "Error reloading" }, async (client) => {
+      await client.ask("PUT", "/v1/agent/reload");
+      terminal.print("Configuration reload triggered");
+      return 0;
+    }),
+};

@@ -1,0 +1,37 @@
+import type { JsonObject } from "../../lib/util/json.ts";
+import type { EngineApi } from "./engine-api.ts";
+import { getAtPath, getObjectAt, getStringAt } from "./json.ts";
+
+/** Result of an update that stopped before the service converged. */
+export interface StoppedUpdate {
+  readonly text: string;
+  readonly code: number;
+}
+
+/**
+ * Returns the result of a stopped update, or `undefined` if it is in progress or succeeded. The
+ * messages match Docker's. A pause after canaries is not a failure.
+ */
+export async function checkUpdateStopped(api: EngineApi, service: JsonObject, { isRollback }: { readonly isRollback: boolean }): Promise<StoppedUpdate | undefined> {
+  const message = getStringAt(service, "UpdateStatus.Message");
+  switch (getStringAt(service, "UpdateStatus.State")) {
+    case "paused":
+      if (await awaitsPromotion(api, service)) return { text: `update: ${message}\n    $ kvorum service promote ${getStringAt(service, "Spec.Name")}`, code: 0 };
+      return { text: `service update paused: ${message}`, code: 1 };
+    case "rollback_paused":
+      return { text: `service rollback paused: ${message}`, code: 1 };
+    case "rollback_completed":
+      return isRollback ? undefined : { text: `service rolled back: ${message}`, code: 1 };
+    default:
+      return undefined;
+  }
+}
+
+/** Docker's update status has no field for the cause of a pause, so `why` provides it. */
+async function awaitsPromotion(api: EngineApi, service: JsonObject): Promise<boolean> {
+  // Earlier versions stored only the message.
+  if (getStringAt(service, "UpdateStatus.Message").includes(" as canaries: ")) return true;
+  if (getObjectAt(service, "Spec.Labels")["kvorum.update.canary"] === undefined) return false;
+  const explanation = await api.object("/swarm/why", { query: { name: getStringAt(service, "ID"), kind: "service" } });
+  return getAtPath(explanation, "awaitsPromotion") === true;
+}

@@ -1,0 +1,15 @@
+import { LinearPattern } from "../lib/util/linear-pattern.ts";
+import type { Flags } from "./flags.ts";
+
+/**
+ * Validates the `-node`, `-service` and `-tag` filters. Returns Consul's error message, or
+ * `undefined` if they are valid.
+ */
+export function validateEventFilters(flags: Flags): string | undefined {
+  for (const filter of ["node", "service", "tag"]) {
+    if (filter === "tag" && flags.string("tag") !== "" && flags.string("service") === "") return "Cannot provide tag filter without service filter.";
+    const fault = LinearPattern.validate(flags.string(filter));
+    if (fault !== undefined) return `Failed to compile ${filter} filter regexp: ${fault}`;
+  }
+  return undefined;
+}

@@ -1,0 +1,111 @@
+import { lookup as askSystem, Resolver } from "node:dns/promises";
+import { isIP } from "node:net";
+import { hostname } from "node:os";
+import { domainToASCII } from "node:url";
+import { type HostsFile, parseHosts } from "./hosts-file.ts";
+import { CachedFile } from "./cached-file.ts";
+import { LookupError } from "./lookup-error.ts";
+import { sortByPreference } from "./order.ts";
+import { expandSearchNames, parseResolvConf, type ResolvConf } from "./resolv-conf.ts";
+
+export interface NameSources {
+  hosts(): HostsFile;
+  resolvConf(): ResolvConf;
+  /** Queries other name services as a last resort. Returns an empty list if there are none. */
+  elsewhere(host: string): Promise<readonly string[]>;
+}
+
+/**
+ * Resolves host names like Go's built-in resolver, using the hosts file and the name servers in
+ * resolv.conf. Node's `lookup` calls libc on a small shared thread pool, so one unresponsive server
+ * would block all lookups.
+ */
+export class HostResolver {
+  readonly #sources: NameSources;
+
+  constructor(sources: NameSources) {
+    this.#sources = sources;
+  }
+
+  /**
+   * Returns the host's addresses in order of preference. An IP address resolves to itself. Rejects
+   * with `LookupError`, including when aborted.
+   */
+  async lookUp(host: string, signal?: AbortSignal): Promise<readonly string[]> {
+    if (isIP(host) !== 0) return [host];
+    const name = host.toLowerCase();
+    const bare = name.replace(/\.$/, "");
+    const listed = this.#sources.hosts().get(bare);
+    if (listed !== undefined) return sortByPreference(listed);
+    if (bare === "localhost" || bare.endsWith(".localhost")) return sortByPreference(["127.0.0.1", "::1"]); // RFC 6761, section 6.3
+    if (domainToASCII(bare) === "") throw new LookupError("unknown", host);
+    try {
+      return sortByPreference(await this.#queryDns(host, name, signal));
+    } catch (error) {
+      if (!(error instanceof LookupError) || error.code !== "ENOTFOUND" || signal?.aborted === true) throw error;
+      const found = await this.#sources.elsewhere(host);
+      if (found.length === 0) throw error;
+      return found;
+    }
+  }
+
+  async #queryDns(host: string, name: string, signal: AbortSignal | undefined): Promise<readonly string[]> {
+    const conf = this.#sources.resolvConf();
+    const resolver = new Resolver({ timeout: conf.timeoutMs, tries: conf.attempts });
+    resolver.setServers(conf.servers);
+    const onAbort = (): void => resolver.cancel();
+    signal?.addEventListener("abort", onAbort, { once: true });
+    let failure: LookupError | undefined;
+    try {
+      for (const candidate of expandSearchNames(name, conf)) {
+        const answers = await Promise.allSettled([resolver.resolve4(candidate), resolver.resolve6(candidate)]);
+        const found = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value : []));
+        if (found.length > 0) return found;
+        const reasons = answers.flatMap((answer): unknown[] => (answer.status === "rejected" ? [answer.reason] : []));
+        const lookupError = new LookupError(classifyErrors(reasons), host, conf.servers[0], reasons[0]);
+        if (failure === undefined || lookupError.code !== "ENOTFOUND") failure = lookupError;
+        if (signal?.aborted === true) break;
+      }
+    } finally {
+      signal?.removeEventListener("abort", onAbort);
+    }
+    throw failure ?? new LookupError("unknown", host);
+  }
+}
+
+/** Classifies the combined c-ares errors of the A and AAAA queries. */
+function classifyErrors(reasons: readonly unknown[]): "unknown" | "refused" | "late" {
+  const codes = reasons.map((reason) => (reason instanceof Error && "code" in reason ? reason.code : ""));
+  if (codes.some((code) => code === "ETIMEOUT" || code === "ECANCELLED")) return "late";
+  return codes.every((code) => code === "ENOTFOUND" || code === "ENODATA" || code === "EBADNAME") ? "unknown" : "refused";
+}
+
+const hosts = new CachedFile("/etc/hosts", parseHosts);
+const resolvConf = new CachedFile("/etc/resolv.conf", (text) => parseResolvConf(text, hostname()));
+/** Whether nsswitch.conf(5) lists sources other than files and DNS, such as mDNS. */
+const hasOtherSources = new CachedFile("/etc/nsswitch.conf", (text) => {
+  const [, sources = ""] = /^\s*hosts:([^#\n]*)/m.exec(text) ?? [];
+  return sources.split(/\s+/).some((source) => /^\w/.test(source) && !["files", "dns", "resolve"].includes(source));
+});
+
+let lastLookup: Promise<unknown> = Promise.resolve();
+
+/**
+ * Resolves a host through libc. Lookups run one at a time, so that an unresponsive source blocks at
+ * most one pool thread.
+ */
+function elsewhere(host: string): Promise<readonly string[]> {
+  if (!hasOtherSources.read()) return Promise.resolve([]);
+  const pending = lastLookup.then(async () => {
+    try {
+      return (await askSystem(host, { all: true, verbatim: true })).map(({ address }) => address);
+    } catch {
+      return []; // The caller reports the original DNS error.
+    }
+  });
+  lastLookup = pending;
+  return pending;
+}
+
+/** The resolver that uses this host's configuration. */
+export const systemResolver: HostResolver = new HostResolver({ hosts: () => hosts.read(), resolvConf: () => resolvConf.read(), elsewhere });

@@ -1,0 +1,327 @@
+import type { JsonObject } from "../util/json.ts";
+import type { TlsIdentity } from "./dial/index.ts";
+
+export type { TlsIdentity };
+
+/** The last bytes of an output stream, and the stream's total size. */
+export interface OutputTail {
+  readonly kept: Buffer;
+  readonly totalBytes: number;
+}
+
+/** A local user account. */
+export interface Account {
+  readonly uid: number;
+  readonly gid: number;
+  /** Supplementary group IDs. */
+  readonly groups: readonly number[];
+  readonly name: string;
+  readonly home: string;
+}
+
+export interface Accounts {
+  /** Lists the values of `--user` that name the agent's own user; `undefined` for root. */
+  ownNames(): Promise<readonly string[] | undefined>;
+  /**
+   * Resolves a user (`user`, `uid`, `user:group` and so on) and supplementary groups by name or ID.
+   * Rejects with `bad-request` and Docker's error message.
+   */
+  find(user: string, groups: readonly string[]): Promise<Account>;
+}
+
+/** The working directory, user and restrictions of a process. */
+export interface ProcessContext {
+  readonly workingFolder: string;
+  /** The user to run as, or `undefined` for the current user. */
+  readonly user: Account | undefined;
+  readonly restrictions?: ProcessRestrictions | undefined;
+}
+
+/** Resource limits and Linux capabilities of a process, with Docker's names. */
+export interface ProcessRestrictions {
+  /** A negative value means unlimited. */
+  readonly ulimits: readonly { readonly name: string; readonly soft: number; readonly hard: number }[];
+  readonly capabilityAdd: readonly string[];
+  readonly capabilityDrop: readonly string[];
+}
+
+export interface ProcessRequest {
+  /** The program and its arguments. */
+  readonly command: readonly string[];
+  /** Added to this process's environment. If `place` is set, replaces it instead. */
+  readonly env?: Readonly<Record<string, string>>;
+  /** Defaults to this process's user and working directory. */
+  readonly place?: ProcessContext;
+  /** Passes on CAP_NET_ADMIN and CAP_SYS_ADMIN of a non-root agent. Only for system tools. */
+  readonly privileged?: boolean;
+  /** Standard input. Empty by default. */
+  readonly stdin?: Uint8Array;
+  /** Timeout after which the process and its descendants are killed, or `undefined` for none. */
+  readonly timeoutMs: number | undefined;
+  /** Maximum bytes of combined stdout and stderr to retain. */
+  readonly keepBytes: number;
+  /** Returns standard error in `stderr` instead of mixing it into `output` and `onOutput`. */
+  readonly separateStderr?: boolean;
+  /** Stops the process and its descendants with SIGTERM, then with SIGKILL after a grace period. */
+  readonly signal?: AbortSignal;
+  /**
+   * Receives all stdout and stderr output as it arrives. Returning a promise applies backpressure.
+   * Must not throw.
+   */
+  readonly onOutput?: (chunk: Buffer) => Promise<void> | undefined;
+}
+
+export interface ProcessResult {
+  /** `undefined` if the process was killed by a signal. */
+  readonly exitCode: number | undefined;
+  readonly output: OutputTail;
+  /** Present if the request set `separateStderr`. */
+  readonly stderr?: OutputTail;
+  readonly timedOut: boolean;
+}
+
+export interface Processes {
+  /** Returns the command that runs `line` in the user's shell (`$SHELL`, or `/bin/sh`). */
+  shell(line: string): readonly string[];
+  /** Writes a script to a temporary executable file. Disposing the result removes the file. */
+  scriptFile(script: Uint8Array): Promise<{ readonly path: string } & AsyncDisposable>;
+  /**
+   * Runs a program to completion, whatever its exit status. Rejects with `unavailable` and Go's
+   * error message only if it cannot be started.
+   */
+  run(request: ProcessRequest): Promise<ProcessResult>;
+}
+
+/** The supervisor of a program. An earlier run of the agent may have started it. */
+export interface DetachedProcess {
+  readonly pid: number;
+  /** Distinguishes it from a later process with the same PID. */
+  readonly identity: string;
+  /** Identities of the processes that copy the program's output to its log files. */
+  readonly logWriters: readonly string[];
+}
+
+export interface SupervisedTask extends DetachedProcess {
+  /** The value of KVORUM_TASK_ID in the program's environment. */
+  readonly id: string;
+  readonly folder: string;
+}
+
+export interface DetachedRequest extends ProcessContext {
+  /** The program and its arguments. */
+  readonly command: readonly string[];
+  /** The complete environment. */
+  readonly env: Readonly<Record<string, string>>;
+  /**
+   * An existing directory used only by this process. Output is appended to the files `output` and
+   * `errors` in it.
+   */
+  readonly folder: string;
+}
+
+/**
+ * A process that waits for `release`. If it is never released, it exits without running the
+ * program.
+ */
+export interface HeldProcess extends DetachedProcess {
+  /** The process that becomes the program. */
+  readonly mainPid: number;
+  /** Lets the program run. */
+  release(): Promise<void>;
+  /** Kills the supervisor without running the program. */
+  cancel(): void;
+}
+
+/** Runs programs that outlive this process, each in its own process group. */
+export interface DetachedProcesses {
+  /**
+   * Starts a process that waits to be released, so that the caller can persist its identity first.
+   * Rejects with `unavailable` if the program cannot be run.
+   */
+  start(request: DetachedRequest): Promise<HeldProcess>;
+  /**
+   * Returns the PID of the program that uses this directory, and its exit code once it has exited
+   * (128 plus the signal number if it was killed).
+   */
+  outcome(folder: string): Promise<{ readonly pid: number; readonly exitCode: number | undefined }>;
+  isAlive(process: DetachedProcess): Promise<boolean>;
+  /** Resolves when the process exits or `signal` aborts. */
+  ended(process: DetachedProcess, signal: AbortSignal): Promise<void>;
+  /** Reports whether `name` is a valid signal, such as `SIGTERM`, `TERM` or `15`. */
+  isSignal(name: string): boolean;
+  /** Reports whether more output can still reach the log files. */
+  isLogging(process: DetachedProcess): Promise<boolean>;
+  /** Writes the file `stop`, which tells the service manager how to stop the task at shutdown. */
+  recordStopPolicy(task: SupervisedTask, signal: string, graceMs: number): Promise<void>;
+  /**
+   * Signals the main process and, once that has exited, the task's other processes. Resolves when
+   * all have exited or `deadline` aborts. Rejects with `bad-request` for an unknown signal.
+   */
+  stop(task: SupervisedTask, signal: string, deadline: AbortSignal): Promise<void>;
+  /** Kills all processes of a task and waits for its logs. Returns the PIDs that did not exit. */
+  killTree(task: SupervisedTask): Promise<readonly number[]>;
+  /** Drops the in-memory state of a task that has been removed. */
+  forget(folder: string): void;
+}
+
+/** Files to which other programs append. */
+export interface GrowingFiles {
+  /** Returns the file's size, or 0 if it does not exist. */
+  size(path: string): Promise<number>;
+  /** Reads from offset `from` to the current end of the file. */
+  read(path: string, from: number): Promise<Buffer>;
+  append(path: string, text: string): Promise<void>;
+  replace(path: string, text: string): Promise<void>;
+  /**
+   * Moves the start of a file to `older`, which then holds at most `maxBytes` and starts at a line
+   * boundary. Writers can keep appending. Returns the byte range that was moved; `to` is the former
+   * offset of the file's new start.
+   */
+  moveBeginning(path: string, older: string, maxBytes: number): Promise<{ readonly from: number; readonly to: number }>;
+  /**
+   * Calls `changed` when a file in the directory changes. Returns `undefined` if watching is
+   * unavailable.
+   */
+  watch(folder: string, changed: () => void): Disposable | undefined;
+}
+
+/** Resource limits. An undefined field means unlimited. */
+export interface ProcessLimits {
+  readonly memoryBytes: number | undefined;
+  /** CPU limit in cores, such as 0.5. */
+  readonly processors: number | undefined;
+  /** Maximum number of processes and threads. */
+  readonly processes: number | undefined;
+}
+
+export interface UnavailableLimits {
+  /** The system's error code, such as `EACCES`. */
+  readonly cause: string;
+  /** The controllers that do work: `memory`, `cpu` or `pids`. */
+  readonly working: readonly string[];
+}
+
+/** Applies resource limits to groups of processes. */
+export interface Cgroups {
+  /** Returns `undefined` if memory, CPU and PID limits can all be applied. */
+  checkLimits(): Promise<UnavailableLimits | undefined>;
+  /**
+   * Adds a process and its future children to the named group. Rejects with `unavailable` if this
+   * process may not set limits.
+   */
+  put(name: string, pid: number, limits: ProcessLimits): Promise<void>;
+  /** Reports whether a process in the group was OOM-killed. */
+  ranOutOfMemory(name: string): Promise<boolean>;
+  /** Kills the group's processes and removes it. A missing group is not an error. */
+  remove(name: string): Promise<void>;
+}
+
+/** Writes files with restricted access. A uid or gid of -1 leaves that value unchanged. */
+export interface PrivateFiles {
+  /** The user that owns all files if this process cannot change owners; otherwise `undefined`. */
+  readonly fixedOwner: { readonly uid: number; readonly gid: number } | undefined;
+  /**
+   * Returns the path for a directory on an in-memory file system, or `undefined` if none is usable.
+   * The directory is created with its first file.
+   */
+  memoryFolder(name: string): Promise<string | undefined>;
+  /** Ensures that a directory exists and is accessible only to its owner. Rejects with `disk`. */
+  makeFolder(path: string, owner: { readonly uid: number; readonly gid: number }): Promise<void>;
+  /**
+   * Writes a file with the given owner and mode. Missing parent directories are created so that
+   * other users can traverse but not list them. Rejects with `disk`.
+   */
+  write(path: string, content: Uint8Array, to: { readonly mode: number; readonly uid: number; readonly gid: number }): Promise<void>;
+  /** Removes a file or directory tree. A missing path is not an error. */
+  remove(path: string): Promise<void>;
+}
+
+export interface WebRequest {
+  readonly method: string;
+  readonly url: string;
+  /** Header names are sent as written. `Host` overrides the URL's host. */
+  readonly headers: readonly (readonly [name: string, value: string])[];
+  readonly body?: Uint8Array;
+  /** Skips TLS certificate verification. */
+  readonly skipVerify?: boolean;
+  readonly identity?: TlsIdentity | undefined;
+  /** A Unix socket to connect to instead of the URL's host. */
+  readonly socketPath?: string;
+  /** Total timeout, including redirects. */
+  readonly timeoutMs: number;
+  /** Maximum bytes of the response body to retain. */
+  readonly keepBytes: number;
+  /** Aborts the request, which then rejects. */
+  readonly signal?: AbortSignal;
+}
+
+export interface WebResponse {
+  readonly status: number;
+  /**
+   * The reason phrase, such as `Not Found`. Defaults to the standard phrase if the server sent
+   * none.
+   */
+  readonly statusText: string;
+  readonly body: OutputTail;
+}
+
+/** An HTTP client for external services. */
+export interface WebClient {
+  /**
+   * Sends a request and follows up to ten redirects. Rejects with `unavailable` and Go's error
+   * message if there is no response.
+   */
+  ask(request: WebRequest): Promise<WebResponse>;
+}
+
+export interface GrpcRequest {
+  /** The server address, as `host:port`. */
+  readonly target: string;
+  readonly tls: boolean;
+  readonly skipVerify: boolean;
+  readonly identity?: TlsIdentity | undefined;
+  /** The full method name, such as `/grpc.health.v1.Health/Check`. */
+  readonly method: string;
+  readonly message: Uint8Array;
+  readonly timeoutMs: number;
+  /** Aborts the call, which then reports DEADLINE_EXCEEDED. */
+  readonly signal?: AbortSignal;
+}
+
+export interface GrpcResponse {
+  /** The gRPC status code; 0 means OK. */
+  readonly code: number;
+  readonly message: string;
+  /** The response message, or `undefined` unless exactly one was received. */
+  readonly reply: Uint8Array | undefined;
+}
+
+/** A client for unary gRPC calls. */
+export interface GrpcClient {
+  /**
+   * Makes a call. Connection failures, timeouts and protocol errors do not reject; they are
+   * returned with grpc-go's status code and message.
+   */
+  call(request: GrpcRequest): Promise<GrpcResponse>;
+}
+
+/** The machine that this process runs on. */
+export interface Machine {
+  /** Returns memory, CPU, OS and disk information with the field names of Consul's `agent/host`. */
+  report(): Promise<JsonObject>;
+  /** Returns runtime information with the field names of Consul's `agent/self`. */
+  runtime(): Readonly<Record<string, string>>;
+}
+
+/** Profiles this process. All results are JSON. */
+export interface Profiler {
+  /**
+   * Records a V8 `.cpuprofile` for `ms`, or until canceled. Rejects with `internal` if another
+   * profile is in progress.
+   */
+  processor(ms: number, onCancel: (cancel: () => void) => void): Promise<string>;
+  /** Returns the memory usage of the process and of V8's heap spaces. */
+  memory(): string;
+  /** Returns the number of active handles and requests, by type. */
+  waits(): string;
+}

@@ -1,0 +1,331 @@
+import type { Brand } from "../util/brand.ts";
+import type { TlsContext, TlsPeer } from "./tls-context.ts";
+
+/** Monotonic time in milliseconds since an arbitrary origin. May be fractional. */
+export type MonotonicMs = Brand<number, "MonotonicMs">;
+/**
+ * Wall-clock time in Unix milliseconds. It can jump in either direction, so use it only for display
+ * and stored values.
+ */
+export type UnixMs = Brand<number, "UnixMs">;
+
+/**
+ * The source of time and timers. All waiting goes through it, so that simulations can control time.
+ */
+export interface Clock {
+  now(): MonotonicMs;
+  wall(): UnixMs;
+  /**
+   * Calls `run` once after `ms`. With 0, runs in a later event-loop tick, after pending socket
+   * reads. Disposing cancels the timer.
+   */
+  after(ms: number, run: () => void): Disposable;
+  /** Calls `run` in a later event-loop tick, after pending I/O (`setImmediate`). */
+  soon(run: () => void): void;
+}
+
+export interface Random {
+  /** Returns a uniformly distributed integer from 0 to `below` - 1. */
+  int(below: number): number;
+  bytes(count: number): Uint8Array;
+}
+
+/**
+ * An ordered byte stream, such as a TCP connection. Events are delivered to its
+ * `ConnectionHandlers`.
+ */
+export interface Connection {
+  /** The remote `ip:port`. */
+  readonly remote: string;
+  /** The local `ip:port`. */
+  readonly local: string;
+  /**
+   * Queues bytes for sending. Returns false if the buffer exceeds its high-water mark; the caller
+   * should then defer non-urgent writes until `onDrain`.
+   */
+  write(bytes: Uint8Array): boolean;
+  /** Number of written bytes that the kernel has not yet accepted. */
+  readonly buffered: number;
+  /** Flushes buffered data, then closes the connection. */
+  end(): void;
+  /** Closes the connection immediately. `onClose` is still called. */
+  destroy(): void;
+  pause(): void;
+  resume(): void;
+  /**
+   * Upgrades the connection to TLS. The caller must not write until `onSecure`. If the handshake
+   * fails, the connection closes with the error. Simulated connections do not implement this.
+   */
+  secure?(handshake: TlsHandshake): void;
+}
+
+/** Options for upgrading a connection to TLS. */
+export interface TlsHandshake {
+  readonly context: TlsContext;
+  /**
+   * Bytes of the peer's first message that were already read, or `undefined` if this side is the
+   * client.
+   */
+  readonly first: Buffer | undefined;
+  /** The SNI server name that the client sends, or empty for none. */
+  readonly serverName: string;
+  onSecure(peer: TlsPeer): void;
+}
+
+export interface ConnectionHandlers {
+  /** Receives data. The handler owns the buffer, which is never reused. */
+  onData(bytes: Buffer): void;
+  onDrain?(): void;
+  /**
+   * Called when the peer has finished writing but may still be reading. Without this handler, the
+   * connection is ended.
+   */
+  onEnd?(): void;
+  /** Called once, as the last event. `error` is set unless the connection closed cleanly. */
+  onClose(error: Error | undefined): void;
+}
+
+export interface Listener extends AsyncDisposable {
+  /** The bound `ip:port`. The port is never 0. */
+  readonly address: string;
+}
+
+/**
+ * The IP address and port of a datagram's peer. Send replies to the same object that came with the
+ * request, because it can carry additional routing data.
+ */
+export interface DatagramPeer {
+  readonly host: string;
+  readonly port: number;
+}
+
+/** A UDP-style socket: connectionless, with no ordering or delivery guarantees. */
+export interface DatagramSocket extends AsyncDisposable {
+  /** The bound `ip:port`. The port is never 0. */
+  readonly address: string;
+  /** Sends one datagram. Both immediate and delayed failures are reported to `onSendFailed`. */
+  send(bytes: Uint8Array, to: DatagramPeer): void;
+}
+
+export interface DatagramHandlers {
+  /** Receives a datagram. The handler owns the buffer. */
+  onMessage(bytes: Buffer, from: DatagramPeer): void;
+  /** Called with an `unavailable` error when a datagram could not be sent and was dropped. */
+  onSendFailed(to: DatagramPeer, error: Error): void;
+}
+
+export interface Network {
+  /**
+   * Binds a datagram socket to `ip:port` (port 0 picks a free port). Rejects with `unavailable` if
+   * the address is in use or not local.
+   *
+   * With `answers`, the socket only sends replies, each from the address its request was sent to,
+   * and truncates incoming datagrams to `maxBytes`.
+   */
+  bindDatagrams(address: string, handlers: DatagramHandlers, options?: { readonly answers?: boolean; readonly maxBytes?: number }): Promise<DatagramSocket>;
+  /**
+   * Returns a host's IP addresses in order of preference. An IP address resolves to itself. Rejects
+   * with `unavailable` if there are none.
+   */
+  resolve(host: string): Promise<readonly string[]>;
+  /** Resolves when connected. Rejects with `ConnectError` when refused or not connected in `timeoutMs`. */
+  connect(
+    address: string,
+    handlers: (connection: Connection) => ConnectionHandlers,
+    timeoutMs: number,
+    /**
+     * Receives a function that cancels the pending attempt, which then rejects. An implementation
+     * that connects immediately need not call it.
+     */
+    onCancel?: (cancel: () => void) => void,
+  ): Promise<Connection>;
+  /**
+   * Listens on `ip:port` (port 0 picks a free port). Rejects with `unavailable` if the address is
+   * in use or not local.
+   */
+  listen(address: string, onConnection: (connection: Connection) => ConnectionHandlers): Promise<Listener>;
+}
+
+/** A file open for writing. Data is not durable until `sync` resolves. */
+export interface FileWriter {
+  write(bytes: Uint8Array): Promise<void>;
+  sync(): Promise<void>;
+  close(): Promise<void>;
+}
+
+export interface Files {
+  /**
+   * Returns the file's content, or `undefined` if it does not exist. Rejects with `disk` on other
+   * failures.
+   */
+  read(path: string): Promise<Buffer | undefined>;
+  /** Reads `length` bytes at `offset`, or fewer at the end of the file. */
+  readAt(path: string, offset: number, length: number): Promise<Buffer>;
+  size(path: string): Promise<number | undefined>;
+  /** Creates or truncates the file. */
+  create(path: string): Promise<FileWriter>;
+  /**
+   * Replaces a file atomically and durably: writes and syncs a temporary file, renames it to
+   * `path`, and syncs the directory.
+   */
+  replace(path: string, content: Uint8Array): Promise<void>;
+  /** Renames a file and syncs the directory. Atomic within one directory. */
+  rename(from: string, to: string): Promise<void>;
+  /** Removes a file or directory tree. A missing path is not an error. */
+  remove(path: string): Promise<void>;
+  /**
+   * Creates a directory. With `private`, restricts access to the owner, even if the directory
+   * already exists.
+   */
+  makeFolder(path: string, options?: { readonly private?: boolean }): Promise<void>;
+  /** Returns the sorted entry names, or an empty list if the directory does not exist. */
+  list(path: string): Promise<readonly string[]>;
+  /**
+   * Locks a directory for this process. Rejects with a `disk` error that names the holder if it is
+   * already locked.
+   */
+  lock(path: string): Promise<AsyncDisposable>;
+}
+
+export type LogLevel = "trace" | "debug" | "info" | "warn" | "error";
+
+export interface LogLine {
+  readonly at: UnixMs;
+  readonly level: LogLevel;
+  /** The logger's dotted name, such as `agent.server.raft`. */
+  readonly name: string;
+  readonly message: string;
+  readonly fields: LogFields | undefined;
+}
+export type LogFields = Readonly<Record<string, string | number | boolean | undefined>>;
+
+export interface Logger {
+  /**
+   * Returns a child logger. For example, calling `named("server")` on `agent` yields
+   * `agent.server`.
+   */
+  named(name: string): Logger;
+  trace(message: string, fields?: LogFields): void;
+  debug(message: string, fields?: LogFields): void;
+  info(message: string, fields?: LogFields): void;
+  warn(message: string, fields?: LogFields): void;
+  error(message: string, fields?: LogFields): void;
+  /**
+   * Reports whether this level is enabled, so that hot paths can skip building a message. Not every
+   * logger implements this.
+   */
+  wants?(level: LogLevel): boolean;
+}
+
+/** The process-wide log stream, which consumers such as `agent/monitor` subscribe to. */
+export interface LogHub {
+  readonly logger: Logger;
+  /**
+   * Calls `onLine` for every line at or above `level` until disposed. The callback must not throw
+   * or log.
+   */
+  listen(level: LogLevel, onLine: (line: LogLine) => void): Disposable;
+}
+
+export interface Counter {
+  add(amount: number): void;
+}
+export interface Gauge {
+  set(value: number): void;
+}
+/** Records observations, in milliseconds unless the metric name specifies another unit. */
+export interface Histogram {
+  observe(value: number): void;
+}
+
+export type MetricLabels = Readonly<Record<string, string>>;
+
+/**
+ * Registers metrics under Consul's dotted telemetry names, such as `raft.commitTime`. A series
+ * exists as soon as it is registered.
+ */
+export interface Metrics {
+  counter(name: string, help: string, labels?: MetricLabels): Counter;
+  gauge(name: string, help: string, labels?: MetricLabels): Gauge;
+  histogram(name: string, help: string, labels?: MetricLabels): Histogram;
+}
+
+/**
+ * The aggregate of one counter or sample over one interval, in the format of Consul's
+ * `agent/metrics`.
+ */
+export interface MetricsSeries {
+  readonly Name: string;
+  readonly Count: number;
+  /** Sum per second of the interval. */
+  readonly Rate: number;
+  readonly Sum: number;
+  readonly Min: number;
+  readonly Max: number;
+  readonly Mean: number;
+  readonly Stddev: number;
+  readonly Labels: MetricLabels;
+}
+
+/** The response of `GET /v1/agent/metrics`, as in Consul 1.8.7. */
+export interface MetricsReport {
+  /** Start of the interval: `2026-11-20 10:48:30 +0000 UTC`. */
+  readonly Timestamp: string;
+  readonly Gauges: readonly { readonly Name: string; readonly Value: number; readonly Labels: MetricLabels }[];
+  /** Always empty: Consul 1.8.7 emits none. */
+  readonly Points: readonly never[];
+  readonly Counters: readonly MetricsSeries[];
+  readonly Samples: readonly MetricsSeries[];
+}
+
+/** Read access to the recorded metrics. */
+export interface MetricsView {
+  /**
+   * Returns the last complete ten-second interval, or the current one during the first ten seconds.
+   */
+  report(): MetricsReport;
+  /** Returns all series in the Prometheus text format. */
+  prometheus(): Promise<{ readonly contentType: string; readonly text: string }>;
+}
+
+/** Reports event-loop stalls. */
+export interface LoopLag {
+  /**
+   * Calls `listener` with the duration of each stall longer than 50 ms. The listener must not
+   * throw.
+   */
+  onStall(listener: (lagMs: number) => void): Disposable;
+}
+
+export type StopSignal = "SIGINT" | "SIGTERM" | "SIGHUP";
+
+/** OS signals. While a listener is registered, a signal does not terminate the process. */
+export interface Signals {
+  onSignal(listener: (signal: StopSignal) => void): Disposable;
+}
+
+/** An audit log entry for a write request or a denied request. */
+export interface AuditRecord {
+  /** The token's accessor ID, which is not secret. Empty if ACLs are disabled. */
+  readonly accessorId: string;
+  readonly method: string;
+  /** The request path without the query string, which can contain tokens. */
+  readonly path: string;
+  /** The client's `ip:port`, or empty for a Unix socket. */
+  readonly from: string;
+  readonly userAgent: string;
+  readonly host: string;
+  readonly status: number;
+}
+
+/** A node's only access to time, randomness, network, disk, logging and metrics. */
+export interface Platform {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly network: Network;
+  readonly files: Files;
+  readonly log: LogHub;
+  readonly metrics: Metrics;
+  /** Writes an audit record. Undefined if audit logging is disabled. */
+  readonly audit?: ((record: AuditRecord) => void) | undefined;
+}

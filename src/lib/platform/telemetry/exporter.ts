@@ -1,0 +1,109 @@
+import { METRICS_INTERVAL_MS, TELEMETRY_FLUSH_MS } from "../limits.ts";
+import type { Clock, Counter, Logger, Metrics, Network } from "../interfaces.ts";
+import type { LineSender } from "./line-sender.ts";
+import { LineFormatter, type LineStyle } from "./lines.ts";
+import { MetricsBuffer } from "./metrics-buffer.ts";
+import type { TelemetrySeries, TelemetrySink } from "./sink.ts";
+import { StatsdSender } from "./statsd.ts";
+import { StatsiteSender } from "./statsite.ts";
+import { UnixSender } from "./unix-sender.ts";
+
+/** Addresses of the metrics receivers. An empty address disables that receiver. */
+export interface TelemetryTargets {
+  readonly statsdAddress: string;
+  readonly dogstatsdAddress: string;
+  readonly dogstatsdTags: readonly string[];
+  readonly statsiteAddress: string;
+}
+
+export interface TelemetryExporterOptions {
+  readonly targets: TelemetryTargets;
+  readonly style: Pick<LineStyle, "prefix" | "hostName">;
+  readonly network: Network;
+  readonly clock: Clock;
+  readonly logger: Logger;
+  readonly metrics: Metrics & { refresh(): void };
+}
+
+interface Target {
+  readonly buffer: MetricsBuffer;
+  readonly sender: LineSender;
+}
+
+/** Flushes buffered metrics to external receivers ten times per second. Never blocks the caller. */
+export class TelemetryExporter implements TelemetrySink, AsyncDisposable {
+  readonly #targets: readonly Target[];
+  readonly #clock: Clock;
+  readonly #metrics: TelemetryExporterOptions["metrics"];
+  readonly #dropped: Counter;
+  #timer: Disposable;
+  #refreshedAt: number;
+
+  constructor({ targets, style, network, clock, logger, metrics }: TelemetryExporterOptions) {
+    const deps = { network, clock, logger };
+    const plain = { ...style, labels: "parts" as const, tags: [] };
+    const tagged = { ...style, labels: "tags" as const, tags: targets.dogstatsdTags };
+    const found: Target[] = [];
+    const add = (lineStyle: LineStyle, sender: LineSender): void => {
+      found.push({ buffer: new MetricsBuffer(new LineFormatter(lineStyle)), sender });
+    };
+    if (targets.statsiteAddress !== "") add(plain, new StatsiteSender(withDefaultPort(targets.statsiteAddress), deps));
+    const datagrams = (address: string): LineSender => {
+      const path = /^unix(?:gram)?:\/\/(.+)$/.exec(address)?.[1];
+      return path === undefined ? new StatsdSender(withDefaultPort(address), deps) : new UnixSender(path, logger);
+    };
+    if (targets.statsdAddress !== "") add(plain, datagrams(targets.statsdAddress));
+    if (targets.dogstatsdAddress !== "") add(tagged, datagrams(targets.dogstatsdAddress));
+    this.#targets = found;
+    this.#clock = clock;
+    this.#metrics = metrics;
+    this.#dropped = metrics.counter("telemetry.dropped", "Metric lines dropped because the buffer was full or the receiver was unavailable");
+    this.#refreshedAt = clock.now();
+    this.#timer = clock.after(TELEMETRY_FLUSH_MS, () => this.#flush());
+  }
+
+  counter(series: TelemetrySeries, amount: number): void {
+    for (const { buffer: gathering } of this.#targets) gathering.counter(series, amount);
+  }
+
+  gauge(series: TelemetrySeries, value: number): void {
+    for (const { buffer: gathering } of this.#targets) gathering.gauge(series, value);
+  }
+
+  sample(series: TelemetrySeries, value: number): void {
+    for (const { buffer: gathering } of this.#targets) gathering.sample(series, value);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#timer[Symbol.dispose]();
+    this.#send();
+    await Promise.all(this.#targets.map(({ sender }) => sender[Symbol.asyncDispose]()));
+  }
+
+  #flush(): void {
+    const now = this.#clock.now();
+    if (now - this.#refreshedAt >= METRICS_INTERVAL_MS) {
+      this.#refreshedAt = now;
+      this.#metrics.refresh();
+    }
+    this.#send();
+    this.#timer = this.#clock.after(TELEMETRY_FLUSH_MS, () => this.#flush());
+  }
+
+  #send(): void {
+    let dropped = 0;
+    for (const { buffer: gathering, sender } of this.#targets) {
+      dropped += gathering.takeDropped();
+      if (!sender.ready) continue;
+      const lines = gathering.take();
+      if (lines.length > 0 && !sender.send(lines)) dropped += lines.length;
+    }
+    if (dropped > 0) this.#dropped.add(dropped);
+  }
+}
+
+/** Appends the default StatsD port if the address has none, as Consul does. */
+function withDefaultPort(address: string): string {
+  const plain = address.replace(/^udp:\/\//, "");
+  return /:\d+$/.test(plain) ? plain : `${plain}:8125`;
+}

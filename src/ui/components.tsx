@@ -1,0 +1,156 @@
+import type { ComponentChildren } from "preact";
+import { useEffect, useRef } from "preact/hooks";
+import type { Live } from "./live.ts";
+import { buildHref, useQuery } from "./router.ts";
+import type { Status } from "./rules.ts";
+import { formatNumber, type TextName, t } from "./text.ts";
+
+const STATUS_SYMBOLS: { readonly [S in Status]: string } = { critical: "✕", warning: "!", passing: "✓", none: "–" };
+export const STATUS_TEXTS = { critical: "critical", warning: "warning", passing: "passing", none: "noChecks" } as const satisfies Record<Status, TextName>;
+
+/**
+ * Shows a status as a symbol and a label, so that it does not rely on color alone. `word` overrides
+ * the default label.
+ */
+export function State({ status, word = t(STATUS_TEXTS[status]) }: { readonly status: Status; readonly word?: string | undefined }) {
+  return (
+    <span class={`state ${status}`}>
+      <span class="sign" aria-hidden="true">
+        {STATUS_SYMBOLS[status]}
+      </span>
+      {word}
+    </span>
+  );
+}
+
+/** Search field for filtering a list. Its value is stored in the URL. */
+export function Filter({ about }: { readonly about: string }) {
+  const [filter, setFilter] = useQuery("filter");
+  const field = useRef<HTMLInputElement>(null);
+  useEffect(() => {
+    const onKey = (event: KeyboardEvent): void => {
+      const isTyping = event.target instanceof HTMLInputElement || event.target instanceof HTMLTextAreaElement || event.target instanceof HTMLSelectElement;
+      if (event.key !== "/" || isTyping) return;
+      event.preventDefault();
+      field.current?.focus();
+    };
+    addEventListener("keydown", onKey);
+    return () => removeEventListener("keydown", onKey);
+  }, []);
+  return (
+    <input
+      ref={field}
+      type="search"
+      class="filter"
+      value={filter}
+      placeholder={about}
+      aria-label={about}
+      aria-keyshortcuts="/"
+      onInput={(event) => setFilter(event.currentTarget.value)}
+    />
+  );
+}
+
+export function Title({ children, count }: { readonly children: ComponentChildren; readonly count?: number | undefined }) {
+  return (
+    <h1 tabIndex={-1}>
+      {children} {count === undefined ? null : <small>{formatNumber(count)}</small>}
+    </h1>
+  );
+}
+
+/** Breadcrumb links to the parent pages. */
+export function Breadcrumbs({ of }: { readonly of: readonly (readonly [name: string, href: string])[] }) {
+  return (
+    <nav class="crumbs" aria-label={t("above")}>
+      {of.map(([name, href]) => (
+        <a key={href} href={href}>
+          {name}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
+/** Tab bar for the pages of one section. */
+export function Tabs({ of, at }: { readonly of: readonly (readonly [path: string, name: string])[]; readonly at: string }) {
+  return (
+    <nav class="tabs" aria-label={t("inThisArea")}>
+      {of.map(([path, name]) => (
+        <a key={path} href={buildHref(...path.split("/"))} aria-current={path === at ? "page" : undefined}>
+          {name}
+        </a>
+      ))}
+    </nav>
+  );
+}
+
+/** Renders its children once the data has loaded, and a loading or error message otherwise. */
+export function Loaded<T>({
+  live,
+  missing,
+  children,
+}: {
+  readonly live: Live<T>;
+  readonly missing?: string;
+  readonly children: (value: T) => ComponentChildren;
+}) {
+  const { value, status, fault } = live;
+  if (status === 404) return <p class="empty">{missing ?? t("noSuchThing")}</p>;
+  if (status === 403)
+    return (
+      <p class="notice">
+        {t("mayNotSee")} <a href={buildHref("setting")}>{t("useToken")}</a>
+      </p>
+    );
+  if (value === undefined) return <p class="empty">{fault === "" ? t("loading") : status === 0 ? t("notReached") : fault}</p>;
+  return (
+    <>
+      {fault === "" ? null : <p class="notice">{t("notUpToDate")}</p>}
+      {children(value)}
+    </>
+  );
+}
+
+export function ErrorMessage({ text }: { readonly text: string }) {
+  return <p role="alert">{text}</p>;
+}
+
+/** A definition list of names and values. */
+export function PropertyList({ of }: { readonly of: readonly (readonly [name: string, value: ComponentChildren])[] }) {
+  return (
+    <dl class="facts">
+      {of.map(([name, value]) => (
+        <div key={name}>
+          <dt>{name}</dt>
+          <dd>{value}</dd>
+        </div>
+      ))}
+    </dl>
+  );
+}
+
+/** A table that scrolls horizontally when the page is too narrow. */
+export function Table({ label, heads, children }: { readonly label: string; readonly heads: readonly string[]; readonly children: ComponentChildren }) {
+  return (
+    // biome-ignore lint/a11y/noNoninteractiveTabindex: whoever has no mouse scrolls it by the arrow keys
+    <section class="wide" aria-label={label} tabIndex={0}>
+      <table>
+        <thead>
+          <tr>
+            {heads.map((name) =>
+              name === "" ? (
+                <td key={name} />
+              ) : (
+                <th key={name} scope="col">
+                  {name}
+                </th>
+              ),
+            )}
+          </tr>
+        </thead>
+        <tbody>{children}</tbody>
+      </table>
+    </section>
+  );
+}

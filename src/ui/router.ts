@@ -1,0 +1,87 @@
+import { useEffect, useState } from "preact/hooks";
+
+/**
+ * Reads a `<meta>` value that the server put in the page, such as the UI path or the datacenter.
+ */
+const readMeta = (name: string): string => document.querySelector(`meta[name="${name}"]`)?.getAttribute("content") ?? "";
+/**
+ * All URLs are relative to the document base, so a reverse proxy can serve the UI under any path.
+ */
+const BASE = new URL(document.baseURI);
+const UI = new URL(readMeta("ui"), BASE).pathname;
+export const DATACENTER = readMeta("datacenter");
+export const VERSION = readMeta("version");
+/** Whether ACLs are enabled on the agent. */
+export const HAS_ACCESS_CONTROL = readMeta("access") === "on";
+
+/** The current route: the datacenter, the decoded path segments after it, and the query. */
+export interface Route {
+  readonly datacenter: string;
+  readonly parts: readonly string[];
+  readonly query: URLSearchParams;
+}
+
+export function parseRoute(url: { readonly pathname: string; readonly search: string }, ui = UI): Route {
+  const [datacenter = "", ...parts] = url.pathname.slice(ui.length).split("/").map(decodeURIComponent);
+  return { datacenter: datacenter || DATACENTER, parts, query: new URLSearchParams(url.search) };
+}
+
+/** Builds the URL of a UI page. */
+export function buildHref(...parts: readonly string[]): string {
+  return UI + [parseRoute(location).datacenter, ...parts].map(encodeURIComponent).join("/");
+}
+
+/** Builds the URL of an agent API endpoint (`v1/…`). */
+export function buildApiUrl(path: string): string {
+  return new URL(path, BASE).href;
+}
+
+const NAVIGATION_EVENT = "kvorum:moved";
+
+/** Triggers a re-render after the URL or a global setting has changed. */
+export const notifyNavigation = (): boolean => dispatchEvent(new Event(NAVIGATION_EVENT));
+
+export function navigate(href: string, how: "push" | "replace" = "push"): void {
+  history[how === "push" ? "pushState" : "replaceState"](null, "", href);
+  notifyNavigation();
+}
+
+export function useRoute(): Route {
+  const [route, setRoute] = useState(parseRoute(location));
+  useEffect(() => {
+    const refresh = (): void => setRoute(parseRoute(location));
+    addEventListener("popstate", refresh);
+    addEventListener(NAVIGATION_EVENT, refresh);
+    return () => {
+      removeEventListener("popstate", refresh);
+      removeEventListener(NAVIGATION_EVENT, refresh);
+    };
+  }, []);
+  return route;
+}
+
+/**
+ * Hook for a value stored in the query string, such as a filter. It survives reloads and is
+ * included in shared links.
+ */
+export function useQuery(name: string): readonly [string, (value: string) => void] {
+  const value = useRoute().query.get(name) ?? "";
+  const change = (next: string): void => {
+    const query = new URLSearchParams(location.search);
+    if (next === "") query.delete(name);
+    else query.set(name, next);
+    const text = query.toString();
+    navigate(location.pathname + (text === "" ? "" : `?${text}`), "replace");
+  };
+  return [value, change];
+}
+
+/** Handles clicks on internal links without reloading the page. */
+export function followLinks(event: MouseEvent): void {
+  if (event.defaultPrevented || event.button !== 0 || event.metaKey || event.ctrlKey || event.shiftKey || event.altKey) return;
+  const link = event.target instanceof Element ? event.target.closest("a") : null;
+  if (link === null || link.target !== "" || link.origin !== location.origin || !link.pathname.startsWith(UI)) return;
+  event.preventDefault();
+  navigate(link.href);
+  scrollTo(0, 0);
+}

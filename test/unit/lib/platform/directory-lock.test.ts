@@ -1,0 +1,94 @@
+import assert from "node:assert/strict";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
+import { copyFile, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { after, before, describe, it } from "node:test";
+import { RealFiles } from "../../../../src/lib/platform/files.ts";
+import { cannotRun } from "../../../support/missing.ts";
+
+const files = new RealFiles();
+let directory: string;
+
+before(async () => {
+  directory = await mkdtemp(join(tmpdir(), "kvorum-lock-"));
+});
+after(() => rm(directory, { recursive: true }));
+
+describe("directory lock", () => {
+  it("is taken over from a killed holder, but not from a live one", async (t) => {
+    const script = `
+      import { RealFiles } from ${JSON.stringify(join(import.meta.dirname, "../../../../src/lib/platform/files.ts"))};
+      await new RealFiles().lock(${JSON.stringify(directory)});
+      process.stdout.write("held");
+      setInterval(() => {}, 1000);`;
+    const child = spawn(process.execPath, ["--import", "tsx", "--input-type=module", "-e", script], { stdio: ["ignore", "pipe", "inherit"] });
+    t.after(() => child.kill("SIGKILL"));
+    await once(child.stdout, "data");
+    await assert.rejects(files.lock(directory), { code: "disk", message: `Cannot lock data directory "${directory}": process ${child.pid} uses it` });
+    child.kill("SIGKILL");
+    await once(child, "exit");
+
+    const lock = await files.lock(directory);
+    await lock[Symbol.asyncDispose]();
+    assert.deepEqual(
+      (await readdir(directory)).filter((name) => name.startsWith("lock")),
+      [],
+    );
+  });
+
+  it("is taken over when the holder's PID has been reused", async () => {
+    await writeFile(join(directory, "lock"), `${process.pid} 1 another-boot\n`);
+    await using _lock = await files.lock(directory);
+    assert.match(await readFile(join(directory, "lock"), "utf8"), new RegExp(`^${process.pid} \\d+ [0-9a-f-]+\\n$`));
+  });
+
+  it("is ignored in a copy of the locked directory", async () => {
+    const copy = join(directory, "copy");
+    await using _lock = await files.lock(directory);
+    await mkdir(copy);
+    for (const name of ["lock", "lock.folder"]) await copyFile(join(directory, name), join(copy, name));
+
+    await using _other = await files.lock(copy);
+    await assert.rejects(files.lock(copy), { code: "disk" });
+    await assert.rejects(files.lock(directory), { code: "disk" });
+  });
+
+  it("is respected by a container that cannot see the holder's process", async () => {
+    const longPath = join(directory, `deep-${"x".repeat(120)}`);
+    await mkdir(longPath);
+    const lock = await files.lock(longPath);
+    // Simulates the view from another PID namespace.
+    await writeFile(join(longPath, "lock"), "999999999 1 x\n");
+    await assert.rejects(files.lock(longPath), { message: /process 999999999 of another container uses it/ });
+
+    await lock[Symbol.asyncDispose]();
+  });
+
+  it("works on a file system without hard links", async (t) => {
+    const library = join(directory, "nolink.so");
+    const source = `#include <errno.h>
+      int link(const char *from, const char *to) { (void)from; (void)to; errno = EPERM; return -1; }`;
+    if (spawnSync("cc", ["-shared", "-fPIC", "-o", library, "-xc", "-"], { input: source }).status !== 0) return cannotRun(t, "a C compiler");
+    const script = `
+      import { RealFiles } from ${JSON.stringify(join(import.meta.dirname, "../../../../src/lib/platform/files.ts"))};
+      const take = () => new RealFiles().lock(${JSON.stringify(directory)});
+      const lock = await take();
+      await take().catch(() => process.stdout.write("held"));
+      await lock[Symbol.asyncDispose]();`;
+    const run = spawnSync(process.execPath, ["--import", "tsx", "--input-type=module", "-e", script], {
+      env: { ...process.env, LD_PRELOAD: library },
+      encoding: "utf8",
+    });
+    assert.equal(run.stdout, "held", run.stderr);
+  });
+
+  it("is acquired by exactly one of several callers that find a stale lock", async () => {
+    await writeFile(join(directory, "lock"), "999999999 1 x\n");
+    const outcomes = await Promise.allSettled(Array.from({ length: 8 }, () => files.lock(directory)));
+    const won = outcomes.filter((outcome) => outcome.status === "fulfilled");
+    assert.equal(won.length, 1);
+    for (const outcome of won) await outcome.value[Symbol.asyncDispose]();
+  });
+});

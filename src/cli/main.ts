@@ -11,6 +11,7 @@ const UNKNOWN_COMMAND = 127;
 /** Runs a command line, without the program name. Sets `process.exitCode` instead of exiting. */
 export async function main(argv: readonly string[]): Promise<void> {
   hideSecrets(argv);
+  leaveRemovedDirectory();
   installGoSignalDefaults();
   // SIGHUP reloads an agent's configuration, so it must not kill an agent that is still loading.
   if (argv[0] === "agent") process.on("SIGHUP", () => undefined);
@@ -92,4 +93,13 @@ function suggestOtherGroup(group: string, subcommand: string): string | undefine
 
 function isHelpFlag(word: string): boolean {
   return /^--?(h|help)$/.test(word);
+}
+
+/** Some packages read the working directory while they load, which fails if it was removed. */
+function leaveRemovedDirectory(): void {
+  try {
+    process.cwd();
+  } catch {
+    process.chdir("/");
+  }
 }

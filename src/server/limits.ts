@@ -25,8 +25,7 @@ export const LOCK_HOLD_BACK_MS = 250;
  * faster. Its blocking queries then fail so that clients try another server.
  */
 export const LEADER_CONTACT_TIMEOUT_MS = 5_000;
-/** Consul's default (5 minutes) and maximum (10 minutes) wait for a blocking query. */
-export const DEFAULT_QUERY_WAIT_MS = 300_000;
+/** Consul's maximum wait for a blocking query. */
 export const MAX_QUERY_WAIT_MS = 600_000;
 /**
  * Waits are extended by a random jitter of up to 1/16, as in Consul, so that clients do not return

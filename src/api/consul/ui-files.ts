@@ -31,7 +31,7 @@ export function uiFile(name: string): UiFile | undefined {
 function loadUiFiles(): UiFiles {
   const here = dirname(fileURLToPath(import.meta.url));
   // The assets are next to the bundle in a build, or in dist/ when running from source.
-  const directory = [join(here, "ui"), join(here, "..", "..", "dist", "ui")].find(
+  const directory = [join(here, "ui"), join(here, "..", "..", "..", "dist", "ui")].find(
     (path) => existsSync(path) && readdirSync(path).some((name) => name.endsWith(".css")),
   );
   if (directory === undefined) throw new KvorumError("config", "The web UI is not built; run npm run build");

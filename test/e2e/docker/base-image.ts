@@ -53,7 +53,8 @@ function resolveDependencies(names: readonly string[]): readonly string[] {
   const format = ["db:Status-Abbrev", "Essential", "Package"].map((field) => `$\{${field}}`).join(" ");
   const known = execFileSync("dpkg-query", ["-W", "-f", `${format}\n`], { encoding: "utf8", maxBuffer: 1 << 26 });
   const installed = new Map([...known.matchAll(/^ii +(yes|no) (\S+)$/gm)].map(([, essential, name = ""]) => [name, essential === "yes"]));
-  const roots = [...names, ...[...installed].flatMap(([name, essential]) => (essential ? [name] : []))];
+  // apt-cache does not follow dependencies on `perl:any`.
+  const roots = ["perl", ...names, ...[...installed].flatMap(([name, essential]) => (essential ? [name] : []))];
   const options = ["recommends", "suggests", "conflicts", "breaks", "replaces", "enhances"].map((kind) => `--no-${kind}`);
   const tree = execFileSync("apt-cache", ["depends", "--recurse", "--installed", ...options, ...roots], { encoding: "utf8", maxBuffer: 1 << 26 });
   return [...new Set([...tree.matchAll(/^([a-z0-9]\S*)$/gm)].map(([, name = ""]) => name))].filter((name) => installed.has(name));

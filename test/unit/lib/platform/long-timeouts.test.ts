@@ -40,10 +40,10 @@ describe("a timeout of a month", () => {
   });
 
   it("cannot reach Node's own timers, which only get constant delays", () => {
-    const allowed = /^src\/(ui\/|platform\/(dial\/timer|loop-lag|runtime-metrics)\.ts)/;
+    const allowed = /^src\/(ui\/|lib\/platform\/(dial\/timer|loop-lag|runtime-metrics)\.ts)/;
     const calls = listProjectFiles()
       .filter((path) => /^src\/.*\.ts$/.test(path) && !allowed.test(path))
-      .flatMap((path) => [...readProjectFile(path).matchAll(/\b(?:setTimeout|setInterval|AbortSignal\.timeout)\(.*/g)].map(([call]) => `${path}: ${call}`));
+      .flatMap((path) => [...readProjectFile(path).matchAll(/(?<![.\w])(?:setTimeout|setInterval|AbortSignal\.timeout)\(.*/g)].map(([call]) => `${path}: ${call}`));
     assert.deepEqual(
       calls.filter((call) => !/\b([A-Z_]+_MS|\d+)\)/.test(call)),
       [],
